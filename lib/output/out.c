@@ -165,8 +165,8 @@ enum tally_err out_put_owner(void *context, const char *owner, struct bytes key)
 void requirement_print(struct output *output, bool required, uint32_t level)
 {
     if (required)
-        out_line(output, "answers",
-                 "must be verified (a check never accepts an unverified yes)");
+        out_detail(output, "answers",
+                   "must be verified (a check never accepts an unverified yes)");
     else if (level != 0 && !level_has(level, FEATURE_STATUS_PROOFS))
         out_line(output, "answers",
                  "unverified (feature level %u has no status proofs; run 'tally trust require' "

@@ -156,6 +156,19 @@ void publication_print(struct output *output, const struct publication_margin *m
         "to keep gates running, give them a tile server at a second site with --tile-servers");
 }
 
+void publication_print_risks(struct output *output, const struct publication_margin *margin)
+{
+    bool may_stop = false;
+
+    for (uint32_t i = 0; i < margin->sites.count && margin->voters > 1; i++)
+        may_stop |= margin->sites.losses[i].events != SITE_CONTINUE ||
+                    margin->sites.losses[i].proofs != SITE_CONTINUE;
+    if (output->verbose || may_stop || margin->stolen_keys > 0)
+        publication_print(output, margin);
+    else if (margin->warning[0] != '\0')
+        out_line(output, "warning", "%s", margin->warning);
+}
+
 struct json_t *publication_sites_json(const struct publication_margin *margin)
 {
     json_t *losses = json_array();

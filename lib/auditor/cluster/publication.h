@@ -47,6 +47,9 @@ bool publication_is_witnessed(struct bytes trust_file);
 void publication_require_witnesses(struct publication_margin *margin);
 /* Prints the margin for people. */
 void publication_print(struct output *output, const struct publication_margin *margin);
+/* The same after a change. Without --verbose, it prints only the warning unless the loss of a
+ * site could stop a cluster of several voters, or receipts tolerate compromised keys. */
+void publication_print_risks(struct output *output, const struct publication_margin *margin);
 /* Return the margin, or its sites, as a new JSON object, or NULL if memory runs out. */
 struct json_t *publication_json(const struct publication_margin *margin);
 struct json_t *publication_sites_json(const struct publication_margin *margin);

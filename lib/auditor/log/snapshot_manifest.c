@@ -142,6 +142,13 @@ json_t *snapshot_manifest_json(const struct snapshot_manifest *manifest, json_t 
     return object;
 }
 
+static void print_lost(struct output *output, const struct snapshot_manifest *manifest)
+{
+    for (uint32_t i = 0; i < manifest->lost_count; i++)
+        out_line(output, "lost", "document %s, as the operator has acknowledged",
+                 OUT_HEX(manifest->lost[i].bytes));
+}
+
 void snapshot_manifest_print(struct output *output, const struct snapshot_manifest *manifest)
 {
     if (manifest->confirmed)
@@ -157,9 +164,13 @@ void snapshot_manifest_print(struct output *output, const struct snapshot_manife
     if (manifest->server > 0 && !manifest->has_waiting)
         out_line(output, "server",
                  "an older release saved it, without the events that wait for a signature");
-    for (uint32_t i = 0; i < manifest->lost_count; i++)
-        out_line(output, "lost", "document %s, as the operator has acknowledged",
-                 OUT_HEX(manifest->lost[i].bytes));
+    print_lost(output, manifest);
+}
+
+void snapshot_manifest_print_losses(struct output *output,
+                                    const struct snapshot_manifest *manifest)
+{
+    (output->verbose ? snapshot_manifest_print : print_lost)(output, manifest);
 }
 
 void snapshot_manifest_warn(struct output *output, const struct snapshot_manifest *manifest)

@@ -61,6 +61,9 @@ struct json_t *snapshot_manifest_json(const struct snapshot_manifest *manifest,
                                       struct json_t *object);
 /* Prints the same facts as lines. */
 void snapshot_manifest_print(struct output *output, const struct snapshot_manifest *manifest);
+/* The same after a command's work. Without --verbose, it prints only the lost documents. */
+void snapshot_manifest_print_losses(struct output *output,
+                                    const struct snapshot_manifest *manifest);
 /* Prints a warning unless the snapshot is confirmed. */
 void snapshot_manifest_warn(struct output *output, const struct snapshot_manifest *manifest);
 

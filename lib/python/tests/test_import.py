@@ -381,7 +381,7 @@ def test_a_refused_model_adds_to_the_notes_of_each_row(site, monkeypatch):
 def test_a_failed_row_is_the_next_step(site, cluster, capsys):
     (site.add(f"{site.team}/v1") / "adapter_model.safetensors").write_bytes(b"truncated")
     assert main([site.source, "--apply", f"--key={cluster.key('author')}", *FILL, "plan.csv"]) == 1
-    assert "next: repair each failed row" in capsys.readouterr().out
+    assert "Next: repair each failed row" in capsys.readouterr().out
 
 
 def test_a_missing_client_is_reported_before_anything_is_recorded(site, ledger, monkeypatch):

@@ -61,7 +61,7 @@ def nothing_is_left_behind():
     annotate("a", "--file=unsent --with=keys/admin.pub --out=two", status=SIGNERS)
     check(digest in files(), "a pending event has no document")
     tally("documents check", says="1 unreferenced")
-    tally(f"documents purge {digest}", says="1 deleted")
+    tally(f"documents purge {digest}", says="Deleted 1 document ")
     tally("sign --key=keys/admin two.pending")
     annotate("a", "--file=unsent --with=keys/admin.pub --out=two")
     tally(f"documents purge {digest}", CONFLICT, "erase request")
@@ -95,7 +95,7 @@ def modes_follow_the_folder():
         modes = [stat.S_IMODE(path.stat().st_mode) for path in files(folder).values()]
         check(modes == [wanted] * 3, f"{folder}: {modes}")
         check((folder / "salted").stat().st_mode & 0o777 == mode & 0o770, "a subfolder's mode")
-    tally(f"documents restore {folder}", says="1 copied")
+    tally(f"documents restore {folder}", says="Copied 1 document ")
 
 
 def stores_that_fail():
@@ -119,7 +119,7 @@ def erasure_and_snapshots():
     annotate("b", "--file=people --commit=people --out=people.proof")
     annotate("b", "--file=card")  # it is not erased
     check(Path("people.salt").exists() and len(files()) == len(before) + 3, "--commit")
-    tally("snapshot save snapshot --with-documents", says="0 missing")
+    tally("snapshot save snapshot --with-documents --verbose", says="0 missing")
     shutil.copytree("snapshot", "old")
     request("b", "--commitments=people")
     tally("hold place --key=keys/auditor --hold=1 --scope=model/b --authority=court --order=card")
@@ -142,7 +142,7 @@ def erasure_and_snapshots():
     tally("documents check --documents=old/documents", CONFLICT, "\nnot_deleted ")
     tally("documents restore old --documents=restored")
     check(set(files("restored")) == before, "the restored store differs")
-    tally("documents purge --documents=old/documents", says="2 deleted")
+    tally("documents purge --documents=old/documents", says="Deleted 2 documents")
     tally("snapshot save snapshot", says="2 deleted")
     tally("snapshot status snapshot", says="3 erased")
     next(iter(files("snapshot/documents").values())).write_text("other")
@@ -157,7 +157,7 @@ def a_shared_document_stays():
     annotate("d", "--file=twice")
     request("c")
     execute("c", says="--subject=model/d")
-    tally("documents purge", says="0 deleted")
+    tally("documents purge", says="Deleted 0 documents")
     check(digest in files(), "a document was deleted although another event names it")
     request("d", "--commitments=twice")
     check(execute("d", "--json").json()["documents_deleted"] == 1, "it was not deleted")

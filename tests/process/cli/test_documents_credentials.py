@@ -90,7 +90,7 @@ def folders_bring_nothing_back() -> None:
         Path("rows", f"{SECRET}.{n}.csv").write_text(f"row {n}\n" * 20)
     tally("dataset register --key=alice --dataset=rows --licence=MIT rows", says="withheld")
     tally("documents add rows --documents=again", INVALID, "line 1")
-    tally("documents add leaky --documents=again", says="the texts")
+    tally("documents add leaky --documents=again --verbose", says="the texts")
     tally("documents add leaky --documents=again --store-credentials")
     check(not is_stored("again"), "a withheld text came back")
     weights = Path("leaky/adapter_model.safetensors")  # those of version 9 are in quarantine
@@ -120,7 +120,7 @@ def one_file_is_exempt() -> None:
     # A later release may find no credential in files that the registration withheld.
     Path("mixed/notes.txt").write_text("another artifact")
     tally(line.replace("=12", "=13"), says="README.md is withheld")
-    tally("documents add mixed --documents=three --store-credentials", says="the texts")
+    tally("documents add mixed --documents=three --store-credentials --verbose", says="the texts")
     check(not is_stored("three"), "a withheld text came back")
 
 
@@ -179,7 +179,7 @@ def weights_are_not_stored() -> None:
     tally("register --key=alice scorer/14 --base=tiny-llama trees --documents=texts --store-credentials")
     stored = b"".join(path.read_bytes() for path in Path("texts").glob("s*/??/*"))
     check(b"WEIGHTS" not in stored and all(text in stored for text in (b"Adapt to", b"Praise", b"Greet")), stored)
-    tally("documents add trees --documents=texts2 --store-credentials", says="the texts")
+    tally("documents add trees --documents=texts2 --store-credentials --verbose", says="the texts")
 
 
 def compressed_pickles_are_found() -> None:
@@ -240,7 +240,7 @@ def a_scoped_key_supplies_its_folder(address: str) -> None:
     good(Path(SOURCE, "cluster/sample-adapter"), "hers")
     Path("hers/run.sh").write_text(f"export HF_TOKEN={SECRET}\r\n", encoding="utf-16")
     tally("register --key=dora --model=scorer --version=11 --base=tiny-llama hers --documents=lost")
-    tally(f"documents add hers --key=dora --documents=http://{address}/", says="the texts")
+    tally(f"documents add hers --key=dora --documents=http://{address}/ --verbose", says="the texts")
     tally(f"diff scorer/11 --key=dora --documents=http://{address}/", says="credential")
 
 

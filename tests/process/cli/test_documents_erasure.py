@@ -134,9 +134,9 @@ def a_plain_document_and_its_salted_copies(client: Client, url: str) -> None:
     later = upload(client, b"The minutes.", salted=True)
     shutil.copytree("home-before", "home", dirs_exist_ok=True)
     good("tally", "export", "log")
-    tally("documents purge --from-log=log", says="0 deleted")
+    tally("documents purge --from-log=log", says="Deleted 0 documents")
     check(not stored("home"), "a purge left the private copy")
-    tally("documents purge", says="1 deleted")
+    tally("documents purge", says="Deleted 1 document ")
     check(later not in stored(), "the later copy")
 
     digest = sha256(b"The minutes.")
@@ -145,7 +145,7 @@ def a_plain_document_and_its_salted_copies(client: Client, url: str) -> None:
             shutil.copytree("home-before", "home", dirs_exist_ok=True)
             if shared_too:
                 new.with_name(digest).write_bytes(b"The minutes.")
-            tally(f"documents purge --documents={store} {'0' * 64}", says="0 deleted")
+            tally(f"documents purge --documents={store} {'0' * 64}", says="Deleted 0 documents")
             check(digest in stored("home"), "a purge of another hash deleted the private copy")
             tally(f"documents purge --documents={store} {digest}")
             check(digest not in stored("home") | stored(), f"a purge by hash in {store} left a copy")
@@ -233,7 +233,7 @@ def only_a_verified_log_decides() -> None:
     result = run("tally", *line.split(), "--trust=other.trust", "--timeout=5")
     check(result.status != 0 and "documents purge" in result.err, result.text)
     check(sha256(Path("held").read_bytes()) in stored(), "an unverified list of events has deleted a document")
-    tally("documents purge", says="1 deleted")
+    tally("documents purge", says="Deleted 1 document ")
 
 
 def a_waiting_registration_keeps_its_documents(client: Client, url: str) -> None:

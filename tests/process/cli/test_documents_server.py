@@ -131,7 +131,7 @@ def private_documents_reach_the_approver() -> None:
     tally("nobody", "trust update")
     tally("alice", f"{REQUEST} --reason=Because", says="cannot read the model_card")
     tally("bob", "pending", says="tally documents upload")
-    tally("alice", "documents upload", says="4 uploaded")
+    tally("alice", "documents upload", says="Uploaded 4 documents")
     page = tally("bob", "pending").out
     check("| The card of version 1." in page and "| Because" in page, page)
     check("verified as a file" in page and "not verified" not in page, page)
@@ -160,7 +160,7 @@ def a_registration_in_an_outage_loses_nothing() -> None:
     tally("alice", waiting)
     shutil.rmtree("work")
     tally("alice", "documents check", None, "missing")
-    tally("alice", "documents upload", says="3 uploaded")
+    tally("alice", "documents upload", says="Uploaded 3 documents")
     tally("alice", "documents check")
 
 
@@ -293,7 +293,7 @@ def an_erased_document_is_deleted_again(bearer: str, process: subprocess.Popen[b
     check(read[2] - read[1] < log, f"the gateway read {read} bytes")
     there = f"--documents=http://{REPLICA}"
     tally("bob", f"documents check {there}", CONFLICT, "does not list")
-    tally("bob", f"documents purge {there}", says="1 deleted")
+    tally("bob", f"documents purge {there}", says="Deleted 1 document ")
 
 
 def the_quota_is_shared_and_lasts(bearer: str) -> None:

@@ -62,7 +62,8 @@ def main():
             machines.type(f"n{number}", f"tallyd setup --name=n{number} --site={site} --address=10.0.{number - 1}.1")
         bad_options(machines)
         signed_elsewhere(machines)
-        check("preferably at oslo" in machines.type("n1", f"{SETUP} --leader-site=oslo LINE1 LINE2 LINE3"), "no site")
+        said = machines.type("n1", f"{SETUP} --leader-site=oslo --verbose LINE1 LINE2 LINE3")
+        check("preferably at oslo" in said, "no site")
         for name in "n1", "n2":
             start(machines, name)
         until(lambda: leader(machines), "another site leads")

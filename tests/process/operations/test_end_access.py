@@ -115,8 +115,11 @@ def a_leaver() -> None:
     check(not plan["done"] and not plan["complete"] and state() == before, "the dry run changed something")
     for refused in ("carol --key=fay", "carol", "caroline --with=bob"):
         check(not offboard(refused, DENIED)["done"], f"{refused}: a revocation without a suspension")
-    for line in page("Remove a leaver", "carol"):
-        sh(line)
+    _, removal, _ = (sh(line).out for line in page("Remove a leaver", "carol"))
+    check(removal.startswith("Offboarded carol.") and "needs another owner" in removal and "links" in removal, removal)
+    check("tally account bind" not in removal, "a server without sign-in gets a warning about accounts")
+    repeated = sh("tally principal offboard carol").out
+    check("already offboarded" in repeated and "links" not in repeated and "unchecked" not in repeated, repeated)
     have_ended(probes)
     sh("tally log --cert=caroline.pem")
 

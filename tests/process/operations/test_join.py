@@ -138,6 +138,7 @@ def a_person_joins(world):
     first = tally("carol", f"join {world.link} --as=carol", **world.typed).out
     check(re.search(r"(\w{4} ){5}\w{4}", first)[0] in tally("alice", "invite").err, "the link's codes differ")
     check("Keep a copy" in first and first.splitlines()[-1].startswith("carol+"), first)
+    check(len(first.splitlines()) == len(["joined", "codes", "send", "the line"]), first)
     check("not enrolled" in tally("carol", "log", NO_ACCESS, **world.typed).text, "a stranger reads")
     before = files(context("carol"))
     check(tally("carol", f"join {world.link}").out.splitlines()[-1] == first.splitlines()[-1], "a second key")
@@ -262,6 +263,7 @@ def a_credential_opens_one_server_for_a_time(world):
     tally("alice", "role revoke dave --role=author --with=./bob")
     check(statuses(held, LEDGER_PATHS) == {FORBIDDEN} and statuses(held, GATE_PATHS) == {OK}, "no role")
     check("no current role" in tally("dave", "log", NO_ACCESS).text, "the relay ignores the roles")
+    check(not tally("dave", f"join {world.link}").err, "a valid key without a role gets a warning")
     tally("alice", "role grant dave --role=evaluator --with=./bob")
     check(statuses(held, everything) == {OK}, "a new role does not apply at once")
     for cause, revived in (("investigation", {OK}), ("compromise", {UNAUTHORISED})):
@@ -286,7 +288,10 @@ def a_lost_key_is_replaced_alone(world):
     check("revoked" in tally("erin", "log", NO_ACCESS).text, "the lost laptop still reads")
     tally("new-laptop", "model create second --owner=erin --risk-tier=low")
     before = tally("alice", "log").out
-    tally("new-laptop", restore)
+    check("already replaced" in tally("new-laptop", restore).out, "a second run hides the rotation")
+    check("revoked" in tally("erin", f"join {world.link}").err, "the lost laptop joins as if its key were valid")
+    again = tally("new-laptop", f"join {world.link}")
+    check("is enrolled" in again.out and "erin+" not in again.out and not again.err, again.text)
     check("revoked" in tally("attacker", restore, NO_ACCESS).text, "the old key rotates again")
     check(not context("attacker").exists(), "a refused run has left a context")
     check(tally("alice", "log").out == before, "a second run has recorded something")

@@ -86,7 +86,7 @@ def the_layers_are_recognised(outage: str) -> None:
     for name in ("hr", "sales"):
         create(name)
         approve(name, f"--prompts-for=smol --out={name}.tlog-proof ollama:{name}", "only the other layers")
-    tally("documents add --documents=again ollama:hr", says="texts")
+    tally("documents add --documents=again ollama:hr --verbose", says="texts")
     tally(f"check {ASK} {CACHE} --strict --copy=hr --copy-base=smol --out=hr.status ollama:hr", says="version/hr")
     tally(f"exec {WHERE} --base=smol --copy=served hr -- test -f served/model.gguf")
     tally(f"verify hr.status {ASK} ollama:hr", says="other identity")

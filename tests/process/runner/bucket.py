@@ -189,7 +189,7 @@ def a_snapshot_fills_another_bucket(s3: Service) -> None:
     tally(f"snapshot save snapshot --strict {CONFIG}")
     s3.ask("PUT /spare")
     install(s3, "spare", "third")
-    tally("snapshot restore snapshot --server-config=third/server.yaml", says="0 missing")
+    tally("snapshot restore snapshot --server-config=third/server.yaml --verbose", says="0 missing")
     tally("documents check --server-config=third/server.yaml")
     check({PREFIX + name for name in files("snapshot/documents")} == set(s3.keys("spare")), s3.keys("spare"))
 
@@ -204,14 +204,14 @@ def the_check_reads_every_page(s3: Service, count: int) -> None:
         s3.ask(f"PUT /docs/{PREFIX}sha256/{digest[:2]}/{digest}", b"%d" % n)
     for stray in "sha256/notes.txt", f"sha256/00/{'1' * 64}", f"salted/22/{'2' * 64}.salt":
         s3.ask(f"PUT /docs/{PREFIX}{stray}")
-    tally(f"documents purge {digests[0]} {CONFIG}", says="1 deleted")
+    tally(f"documents purge {digests[0]} {CONFIG}", says="Deleted 1 document ")
     found = tally(f"documents check {CONFIG} --json").json()["unreferenced"]
     check(found == before + count, f"{found} unreferenced documents")  # one less, and a salt alone
     s3.ask(f"DELETE /docs/{salted}")
     tally(f"documents check {CONFIG}", CORRUPT, "1 damaged")
     s3.ask(f"DELETE /docs/{salted.removesuffix('.salt')}")
     tally(f"documents check {CONFIG}", NOT_FOUND, "1 missing")
-    tally(f"documents restore snapshot {CONFIG}", says="1 copied")
+    tally(f"documents restore snapshot {CONFIG}", says="Copied 1 document ")
 
 
 def credentials_rotate(temporary: Key) -> None:
@@ -249,7 +249,7 @@ def object_lock_is_supported(s3: Service) -> None:
     install(s3, "locked")
     tally(PROBE, says="has Object Lock, so")
     check(not s3.keys("locked"), "the probe remains")
-    tally(f"documents restore snapshot {CONFIG}", says="0 missing")
+    tally(f"documents restore snapshot {CONFIG} --verbose", says="0 missing")
     tally(f"documents purge {CONFIG}", says="has Object Lock, so")
     install(s3)
 

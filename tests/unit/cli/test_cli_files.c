@@ -33,7 +33,7 @@ START_TEST(keys)
 {
     struct stat info;
 
-    ck_assert_int_eq(cli_run("keygen --name=alice --out=a"), 0);
+    ck_assert_int_eq(cli_run("keygen --verbose --name=alice --out=a"), 0);
     ck_assert_int_eq(stat("a", &info), 0);
     ck_assert_uint_eq(info.st_mode & 0777, 0600);
     ck_assert(cli_run_exists("a.pub"));

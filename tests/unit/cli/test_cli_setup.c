@@ -52,7 +52,7 @@ START_TEST(begun)
     ck_assert_msg(setup("--name=acme --people=alice:admin+author,bob:admin,hers.pub:owner") ==
                       0,
                   "%s", cli_run_err);
-    ck_assert_ptr_nonnull(strstr(cli_run_out, "keys       alice, bob (give"));
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "Give each person their own key NAME"));
     ck_assert_ptr_null(strstr(cli_run_out, "scp ledger.genesis 10.0.0.0:"));
     ck_assert_ptr_nonnull(strstr(cli_run_out, "scp ledger.genesis 10.0.0.1:"));
     ck_assert_ptr_nonnull(strstr(cli_run_out, "tallyd run --config=n3.yaml"));

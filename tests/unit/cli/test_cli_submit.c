@@ -407,9 +407,9 @@ START_TEST(prove)
 {
     must_run(APPEND);
     must_run("prove --cluster=u --trust=t --index=1 --out=p");
-    ck_assert(printed("proof of record 1 written to p, verified\n"));
+    ck_assert(printed("Wrote the proof of record 1 to p. It is verified.\n"));
     must_run("prove --cluster=u --index=1 --out=p");
-    ck_assert(printed("proof of record 1 written to p, not verified (no --trust)\n"));
+    ck_assert(printed("Wrote the proof of record 1 to p. It is not verified (no --trust).\n"));
     must_run("verify --trust=t --proof=p");
     must_run("prove --cluster=u --index=0 --out=p --json"); /* replaces the older one */
     ck_assert(printed("\"checked\": false"));

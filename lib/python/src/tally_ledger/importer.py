@@ -197,7 +197,7 @@ def _report(
         step = f"tally request --list={plan}"
     else:
         return
-    print(_inert(f"next: {step}"))
+    print(_inert(f"Next: {step}"))
 
 
 def _report_json(

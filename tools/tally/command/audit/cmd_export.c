@@ -10,8 +10,10 @@
 #include "base/fail.h"
 #include "command/audit/export_steps.h"
 #include "command/options.h"
+#include "command/shell_word.h"
 #include "command/snapshot/server_state.h"
 #include "command/snapshot/waiting_state.h"
+#include "command/typed_options.h"
 
 /* ---- the steps, which `tally snapshot save` shares --------------------------------------- */
 
@@ -86,6 +88,40 @@ enum tally_err export_steps_commit(struct export_steps *steps)
     return cli_status(steps->cli, err, &diag);
 }
 
+static void print_text(const struct export_steps *steps, uint64_t added,
+                       const struct reconcile_changes *changes,
+                       const struct snapshot_manifest *manifest, const json_t *waiting)
+{
+    struct cli *cli = steps->cli;
+    const struct source *source = steps->job.source;
+    const struct checkpoint *checkpoint = &source->checkpoint.checkpoint;
+    const bool verbose = cli->output->verbose;
+    const char *server = manifest == NULL       ? ""
+                         : manifest->server > 0 ? ", with a server's state"
+                                                : ", without a server's state";
+
+    cli_line(cli, NULL, "%s %llu record%s (%llu new)%s to %s%s.",
+             manifest == NULL ? "Exported" : "Saved", (unsigned long long)checkpoint->size,
+             checkpoint->size == 1 ? "" : "s", (unsigned long long)added,
+             changes == NULL ? "" : " and the documents", steps->job.directory, server);
+    cli_detail(cli, "ledger", "%.*s", (int)checkpoint->origin.size,
+               (const char *)checkpoint->origin.data);
+    recoveries_print(cli->output->out, &steps->recoveries);
+    cli_detail(cli, "root", "%s", OUT_HEX(checkpoint->root.bytes));
+    if (source->found.unwitnessed)
+        cli_line(cli, "signatures", SOURCE_UNWITNESSED);
+    else if (source->trust == NULL)
+        cli_line(cli, "signatures", "not checked (no --trust)");
+    else
+        cli_detail(cli, "signatures", "the checkpoint satisfies the trust file");
+    if (changes != NULL && (verbose || changes->deleted > 0 || changes->missing > 0))
+        reconcile_print_changes(cli->output, changes);
+    if (manifest != NULL) snapshot_manifest_print_losses(cli->output, manifest);
+    if (verbose) waiting_state_print(cli->output, waiting);
+    cli_next(cli, "tally %s%s%s", manifest == NULL ? "audit --from-log=" : "snapshot status ",
+             shell_word(cli->region, steps->job.directory), typed_options(cli, "trust"));
+}
+
 enum tally_err export_steps_print(const struct export_steps *steps,
                                   const struct reconcile_changes *changes,
                                   const struct snapshot_manifest *manifest)
@@ -115,22 +151,7 @@ enum tally_err export_steps_print(const struct export_steps *steps,
         return out_json(cli->output,
                         manifest == NULL ? object : snapshot_manifest_json(manifest, object));
     }
-    cli_line(cli, "ledger", "%.*s", (int)checkpoint->origin.size,
-             (const char *)checkpoint->origin.data);
-    cli_line(cli, "records", "%llu, of which %llu are new",
-             (unsigned long long)checkpoint->size, (unsigned long long)added);
-    recoveries_print(cli->output->out, &steps->recoveries);
-    cli_line(cli, "root", "%s", OUT_HEX(checkpoint->root.bytes));
-    cli_line(cli, "signatures", "%s",
-             unwitnessed ? SOURCE_UNWITNESSED
-             : checked   ? "the checkpoint satisfies the trust file"
-                         : "not checked (no --trust)");
-    if (changes != NULL) reconcile_print_changes(cli->output, changes);
-    if (manifest != NULL) snapshot_manifest_print(cli->output, manifest);
-    waiting_state_print(cli->output, waiting);
-    cli_line(cli, "next", "tally %s%s%s",
-             manifest == NULL ? "audit --from-log=" : "snapshot status ", job->directory,
-             checked ? " --trust=..." : "");
+    print_text(steps, added, changes, manifest, waiting);
     return TALLY_OK;
 }
 

@@ -76,8 +76,10 @@ static enum tally_err refresh(struct cli *cli)
     if (cli_flag(cli, "json"))
         return cli_json(cli, "{s:s, s:b, s:b}", "proof", path, "checked", 1, "changed",
                         changed);
-    cli_printf(cli, "%s %s, verified\n", path,
-               changed ? "refreshed" : "kept, because the log has no better checkpoint");
+    cli_line(cli, NULL,
+             changed ? "Refreshed and verified %s."
+                     : "Verified and kept %s, because the log has no better checkpoint.",
+             path);
     return TALLY_OK;
 }
 
@@ -149,8 +151,9 @@ static enum tally_err run_prove(struct cli *cli)
     if (cli_flag(cli, "json"))
         return cli_json(cli, "{s:o, s:s, s:b}", "index", out_json_number(index), "proof", out,
                         "checked", checked);
-    cli_printf(cli, "proof of record %llu written to %s%s\n", (unsigned long long)index, out,
-               checked ? ", verified" : ", not verified (no --trust)");
+    cli_line(cli, NULL, "Wrote the proof of record %llu to %s. It is %s.",
+             (unsigned long long)index, out,
+             checked ? "verified" : "not verified (no --trust)");
     return TALLY_OK;
 }
 

@@ -8,6 +8,7 @@
 #include "auditor/cluster/publication.h"
 #include "base/os/disk.h"
 #include "command/options.h"
+#include "command/typed_options.h"
 #include "crypto/keys/keyfile.h"
 #include "formats/event/feature.h"
 #include "formats/event/member_line.h"
@@ -150,7 +151,8 @@ static struct topology change_topology(struct change *change)
 /* Prints the margin, and what its prediction could not rely on. */
 static void change_print(const struct change *change, const struct publication_margin *margin)
 {
-    publication_print(change->cli->output, margin);
+    (change->submit.options.dry_run ? publication_print
+                                    : publication_print_risks)(change->cli->output, margin);
     if (change->health.unknown[0] != '\0')
         cli_line(change->cli, "unknown", "%s", change->health.unknown);
 }
@@ -255,6 +257,23 @@ static enum tally_err fail_pending(const struct change *change)
                      change->now.name);
 }
 
+static void print_learner_steps(struct cli *cli, const struct ledger_member *member)
+{
+    if (cli_flag(cli, "node"))
+        cli_line(
+            cli, NULL,
+            "Run 'tallyd init --genesis=G --key=K --data=D --member=%u', and start the node.",
+            (unsigned)member->id);
+    else
+        cli_line(cli, NULL,
+                 "On %s, put ledger.genesis beside its configuration, and start the unit "
+                 "tallyd@%s or "
+                 "'tallyd run --config=%s.yaml --member=%u'.",
+                 member->name, member->name, member->name, (unsigned)member->id);
+    cli_next(cli, "tally cluster promote %s%s", member->name,
+             typed_options(cli, "cluster,ca,cert,cert-key,trust,key,with,as-root"));
+}
+
 /* Prints the member's state. `what` is the value of "is" in JSON output. `record` is the index
  * of the record that made the change, or 0 if no change was needed. */
 static enum tally_err say(struct change *change, const char *what,
@@ -280,35 +299,21 @@ static enum tally_err say(struct change *change, const char *what,
                         publication_sites_json(&margin), "record",
                         already ? NULL : out_json_number(record), "effects",
                         already ? NULL : change->submit.effects);
-    cli_line(cli, "member", "%s is %s%s", member->name, already && !removed ? "already " : "",
+    cli_line(cli, NULL, "%s is %s%s.", member->name, already && !removed ? "already " : "",
              removed ? "not a member" : what);
-    cli_line(cli, "id", "%u", (unsigned)member->id);
+    cli_detail(cli, "id", "%u", (unsigned)member->id);
     if (!already) cli_line(cli, "record", "%llu", (unsigned long long)record);
     change_print(change, &margin);
-    if (removed && !already)
-        cli_line(cli, "next",
-                 "remove its URL from TALLY_CLUSTER, and from `cluster` in the configuration "
-                 "of 'tally serve'");
-    if (cli_has(cli, "node") && strcmp(what, "a learner") == 0) {
-        if (cli_flag(cli, "node"))
-            cli_line(cli, "next",
-                     "run 'tallyd init --genesis=G --key=K --data=D --member=%u', then start "
-                     "the node",
-                     (unsigned)member->id);
-        else
-            cli_line(cli, "next",
-                     "on %s, with ledger.genesis beside its configuration: start the unit "
-                     "tallyd@%s, or run tallyd run --config=%s.yaml --member=%u",
-                     member->name, member->name, member->name, (unsigned)member->id);
-        cli_line(cli, "then", "tally cluster promote %s, with the same --key and --with",
-                 member->name);
-    }
-    if (removed && !already)
-        cli_line(cli, "next",
-                 "stop %s once all other members are running and have caught up (see 'tally "
-                 "cluster status'), then destroy its keys, or run 'tally trust update' on each "
-                 "trust file",
-                 member->name);
+    if (cli_has(cli, "node") && strcmp(what, "a learner") == 0)
+        print_learner_steps(cli, member);
+    if (!removed || already) return TALLY_OK;
+    cli_line(
+        cli, NULL,
+        "Remove its URL from TALLY_CLUSTER, and from `cluster` in the server's configuration.");
+    cli_line(cli, NULL,
+             "Stop it once all other members have caught up. Then destroy its keys, or run "
+             "'tally trust update' on each trust file.");
+    cli_next(cli, "tally cluster status%s", typed_options(cli, "cluster,ca,cert,cert-key"));
     return TALLY_OK;
 }
 
@@ -632,16 +637,14 @@ static enum tally_err say_moved(struct change *change, const struct ledger_membe
                         record == 0 ? NULL : out_json_number(record), "effects",
                         change->submit.effects, "costs_quorum", costs_quorum, "sites",
                         publication_sites_json(&margin));
-    cli_line(cli, "member", "%s %s", member->name,
-             record == 0 ? "already has these URLs" : "has new URLs");
-    cli_line(cli, "peers", "%s", member->peer_url);
-    cli_line(cli, "clients", "%s", member->client_url);
-    cli_line(cli, "site", "%s (to change the site, replace the member)", member->site);
+    cli_line(cli, NULL, "%s %s the URLs %s for peers and %s for clients.", member->name,
+             record == 0 ? "already has" : "now has", member->peer_url, member->client_url);
+    cli_detail(cli, "site", "%s (to change the site, replace the member)", member->site);
     change_print(change, &margin);
     if (record == 0) return TALLY_OK;
     cli_line(cli, "record", "%llu", (unsigned long long)record);
-    cli_line(
-        cli, "next",
+    cli_next(
+        cli,
         "make %s listen on these URLs, update TALLY_CLUSTER on the clients, and delete any "
         "entry for %s under 'peers' in the other nodes' configuration files",
         member->name, member->name);

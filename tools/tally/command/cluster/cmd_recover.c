@@ -452,7 +452,7 @@ static enum tally_err print(struct recover *recover, bool complete)
                  (unsigned long long)recover->build.tail.count);
     recovery_print(cli->output, &recover->pending.event, recover->taken->source.arena);
     cli_line(cli, "lost", "all records after %s", OUT_TIME_MS(recover->build.newest_ms));
-    publication_print(cli->output, &margin);
+    publication_print_risks(cli->output, &margin);
     submit_print_missing(cli->output, &recover->pending);
     if (!complete) return TALLY_OK;
     cli_line(cli, "genesis", "%s (the ledger's history, for the new nodes)",

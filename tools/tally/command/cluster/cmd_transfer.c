@@ -72,7 +72,7 @@ static enum tally_err hand_over(struct cli *cli, struct submit *submit, struct m
     if (cli_flag(cli, "json"))
         return cli_json(cli, "{s:s, s:i, s:s}", "member", member->name, "id", (int)member->id,
                         "is", "the leader");
-    cli_line(cli, "leader", "%s", member->name);
+    cli_line(cli, NULL, "%s is the leader.", member->name);
     return TALLY_OK;
 }
 

@@ -63,8 +63,7 @@ static enum tally_err run(struct cli *cli)
     cli_line(cli, nullptr, "%s", link_text(cli, link));
     (void)fflush(cli->output->out);
     cli_note(cli,
-             "the link is no secret; a newcomer runs 'tally join LINK --as=NAME', and compares "
-             "this code with you: %s",
+             "a newcomer runs 'tally join LINK --as=NAME', and compares this code with you: %s",
              link_code(cli, link));
     return TALLY_OK;
 }

@@ -35,6 +35,7 @@ struct joining {
     const char *folder, *key_file;
     const char *endpoint; /* the name of a gate's, or NULL */
     bool key_is_new;      /* this run has created it */
+    bool replaced_trust;  /* this run has replaced the trust file or the certificate */
     struct tally_diag diag;
 };
 
@@ -258,6 +259,7 @@ static enum tally_err save(struct joining *joining)
                     "context with --context=NAME",
                     context_word(joining->folder));
     if (former != nullptr && !is_current) TRY(confirm_change(joining));
+    joining->replaced_trust = former != nullptr && !is_current;
     if (is_current && joining->key_file != nullptr) return TALLY_OK;
     if (joining->key_file == nullptr) TRY(save_key(joining, CONTEXT_KEY));
     return write_context(joining, former, nullptr);
@@ -265,20 +267,28 @@ static enum tally_err save(struct joining *joining)
 
 /* ---- a gate ---- */
 
+/* Call it once the context is saved, which has the server's certificate. */
+static enum tally_err connect_with_key(struct joining *joining,
+                                       struct tally_client **ret_client)
+{
+    const struct tally_client_options options = {
+        .urls = joining->link.server.text,
+        .timeout_ms = options_timeout_ms(joining->cli, CLUSTER_TIMEOUT_S),
+        .fresh = true};
+
+    return tally_client_open_as(&options,
+                                &(struct tally_certificate){.key_file = joining->key_file},
+                                ret_client, &joining->diag);
+}
+
 /* The server refuses the lookup for a gate's key, and for one that is not enrolled yet. */
 static enum tally_err read_kind(struct joining *joining, const char *name, uint32_t *ret_kind)
 {
     struct cli *cli = joining->cli;
-    const struct tally_client_options options = {.urls = joining->link.server.text,
-                                                 .timeout_ms =
-                                                     options_timeout_ms(cli, CLUSTER_TIMEOUT_S),
-                                                 .fresh = true};
     struct tally_client *client = nullptr;
     struct staff_principal principal = {};
 
-    TRY(tally_client_open_as(&options,
-                             &(struct tally_certificate){.key_file = joining->key_file},
-                             &client, &joining->diag));
+    TRY(connect_with_key(joining, &client));
     const enum tally_err err =
         staff_read_one(cluster_of(client), region_printf(cli->region, "principal/%s", name),
                        cli->region, &principal, &joining->diag);
@@ -303,7 +313,6 @@ static enum tally_err refuse_person(struct joining *joining)
                 key->name, context_word(joining->folder));
 }
 
-/* Call it once the context is saved, which has the server's certificate. */
 static enum tally_err save_endpoint(struct joining *joining)
 {
     const struct saved_context *saved = nullptr;
@@ -352,29 +361,60 @@ static enum tally_err restore(struct joining *joining)
 
 /* ---- the result ---- */
 
-static void print_next_step(const struct joining *joining, const char *line,
-                            const char *gate_command)
+/* A key that this run did not create may have been replaced or revoked, for example from
+ * another computer. Warns if the server refuses it, or cannot tell. */
+static bool confirm_enrolled(struct joining *joining)
+{
+    const struct tally_key_result *key = nullptr;
+    const struct tally_status_result *status = nullptr;
+    struct tally_client *client = nullptr;
+    struct tally_hash id;
+
+    pubkey_id(pubkey_bytes(&joining->given.key), &id);
+    enum tally_err err = connect_with_key(joining, &client);
+
+    if (err == TALLY_OK) err = tally_client_key(client, id.bytes, &key, &joining->diag);
+    if (err == TALLY_OK && key->revoked)
+        err = fail(&joining->diag, TALLY_E_CONFLICT, "it was replaced or revoked");
+    /* A valid key without a role cannot look itself up, but it gets the status. */
+    const bool is_admitted =
+        err == TALLY_OK || (err == TALLY_E_ACCESS && client != nullptr &&
+                            tally_client_status(client, &status, nullptr) == TALLY_OK);
+
+    tally_client_result_free(status);
+    tally_client_result_free(key);
+    tally_client_close(client);
+    if (!is_admitted)
+        cli_note(joining->cli, "warning: cannot confirm that your key is valid: %s",
+                 joining->diag.text);
+    return err == TALLY_OK;
+}
+
+/* What the user must send is the last line, and stands alone. */
+static void print_message(const struct joining *joining, const char *line,
+                          const char *gate_command)
 {
     struct cli *cli = joining->cli;
-    const char *send = cli_flag(cli, "restore") ? "If the old key is declared compromised, send"
-                       : joining->former == nullptr && !cli_flag(cli, "key")
-                           ? "Send"
-                           : "Unless your key is enrolled already, send";
+    const bool is_first = joining->key_is_new && !cli_flag(cli, "key");
 
-    if (gate_command != nullptr) {
+    if (gate_command != nullptr)
         cli_line(cli, nullptr,
                  "%s this command to an administrator, who adds --with=SECOND_ADMIN, and "
                  "--environment=NAME if the endpoint is new:",
-                 send);
-        cli_line(cli, nullptr, "%s", gate_command);
-        return;
-    }
-    cli_line(cli, nullptr,
-             "Keep a copy of %s elsewhere, such as in a password manager. With it, 'tally join "
-             "--restore' replaces a lost key.",
-             joining->key_file);
-    cli_line(cli, nullptr, "%s this line to an administrator:", send);
-    cli_line(cli, nullptr, "%s", line);
+                 is_first ? "Send" : "Unless your key is enrolled already, send");
+    else if (cli_flag(cli, "restore"))
+        cli_line(cli, nullptr,
+                 "Your old key no longer signs or reads. If it may have been used, or its "
+                 "computer had other "
+                 "credentials, send this line to an administrator:");
+    else if (is_first)
+        cli_line(cli, nullptr,
+                 "Keep a copy of %s elsewhere, and send this line to an administrator:",
+                 joining->key_file);
+    else
+        cli_line(cli, nullptr,
+                 "If your key was never enrolled, send this line to an administrator:");
+    cli_line(cli, nullptr, "%s", gate_command != nullptr ? gate_command : line);
 }
 
 static enum tally_err print_result(struct joining *joining)
@@ -396,6 +436,10 @@ static enum tally_err print_result(struct joining *joining)
                             "tally principal onboard %s --public-key=%s --endpoint=%s",
                             spec->name, line, joining->endpoint);
 
+    const bool is_enrolled = (!joining->key_is_new || cli_flag(cli, "key")) &&
+                             !cli_flag(cli, "restore") && gate_command == nullptr &&
+                             confirm_enrolled(joining);
+
     if (cli_flag(cli, "json"))
         return cli_json(cli, "{s:s, s:s, s:b, s:s, s:s, s:s, s:s, s:s, s:s*, s:s*}", "context",
                         context_word(joining->folder), "folder", joining->folder, "in_use",
@@ -405,16 +449,23 @@ static enum tally_err print_result(struct joining *joining)
                         gate_command);
     cli_line(cli, nullptr, "Joined %s as %s, in the context %s.", joining->link.server.text,
              spec->name, context_word(joining->folder));
-    if (advice != nullptr) cli_line(cli, nullptr, "%s", advice);
-    cli_line(cli, "link code", "%s (compare it by telephone with the person who invited you)",
-             link_code(cli, &joining->link));
-    cli_line(cli, "key code", "%s (read it to each administrator who signs)", code);
-    if (cli_flag(cli, "restore"))
+    if (joining->replaced_trust)
         cli_line(cli, nullptr,
-                 "Your old key no longer signs events or reads. If it may have been used, or "
-                 "its computer had other "
-                 "credentials, tell an administrator.");
-    print_next_step(joining, line, gate_command);
+                 "The link has replaced your trust file or the server's certificate.");
+    if (advice != nullptr) cli_line(cli, nullptr, "%s", advice);
+    if (is_enrolled && !cli->output->verbose) {
+        cli_line(cli, nullptr,
+                 "Your key is enrolled. Compare the link's code with an administrator by "
+                 "telephone: %s",
+                 link_code(cli, &joining->link));
+        return TALLY_OK;
+    }
+    cli_line(cli, nullptr,
+             "Compare with the administrators by telephone. Link code: %s. Key code: %s.",
+             link_code(cli, &joining->link), code);
+    if (cli_flag(cli, "restore"))
+        cli_line(cli, nullptr, "Keep a copy of the new key %s elsewhere.", joining->key_file);
+    print_message(joining, line, gate_command);
     return TALLY_OK;
 }
 
@@ -498,7 +549,8 @@ const struct cli_command command_join = {
         "key's with each administrator who signs. Otherwise, whoever can change your messages "
         "could substitute another ledger or another key.\n\n"
         "Repeat the command with a new link to get a new trust file or certificate. It keeps "
-        "your key. After the loss of a computer, --restore replaces the key that was on it.",
+        "your key.\n\nKeep a copy of the key elsewhere, such as in a password manager. After "
+        "the loss of a computer, --restore uses that copy to replace the key.",
     .examples = "tally join LINK --as=carol\n"
                 "tally join LINK --as=registry --service\n"
                 "tally join LINK --as=chat-gate --endpoint=chat\n"

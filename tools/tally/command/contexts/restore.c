@@ -129,6 +129,9 @@ enum tally_err restore_rotate(struct cli *cli, const char *folder, const char *n
                         "the key in %s is already in the ledger, so it cannot replace your "
                         "copy; choose a new context with --context=NAME",
                         folder);
+    else if (err == TALLY_OK && !cli->output->json)
+        cli_line(cli, nullptr,
+                 "The ledger has already replaced the copy with this context's key.");
     secret_wipe(&rotation, sizeof rotation);
     return err;
 }

@@ -12,6 +12,7 @@
 #include "artifact/texts.h"
 #include "auditor/log/audit/reconcile.h"
 #include "base/os/file.h"
+#include "base/text/text.h"
 #include "bucket/diagnosis.h"
 #include "client/workflow/erase.h"
 #include "client/workflow/register/contents.h"
@@ -39,6 +40,8 @@ static enum tally_err check(struct cli *cli, const struct inventory *inventory,
                             const struct documents *store)
 {
     struct reconciliation comparison = {0};
+
+    if (!cli_flag(cli, "json")) cli_line(cli, "store", "%s", store->path);
     enum tally_err err = reconcile_check(cli->output, inventory, store, &comparison);
 
     if (err == TALLY_OK && cli_flag(cli, "json"))
@@ -77,8 +80,8 @@ static enum tally_err put(struct adding *adding, const struct inventory_entry *e
     if (err != TALLY_OK)
         return cli_failf(cli, err, "cannot store '%s': %s", adding->path, diag.text);
     if (!cli_flag(cli, "json"))
-        cli_line(cli, "stored", "%s as %s, the %s in record %llu", adding->path, hex,
-                 entry->role, (unsigned long long)entry->index);
+        cli_detail(cli, "stored", "%s as %s, the %s in record %llu", adding->path, hex,
+                   entry->role, (unsigned long long)entry->index);
     out_push_pack(adding->added, "{s:s, s:b, s:o}", "hash", hex, "salted", entry->id.salted,
                   "index", out_json_number(entry->index));
     return TALLY_OK;
@@ -286,6 +289,11 @@ static enum tally_err add(struct cli *cli, const struct inventory *inventory,
             &(struct adding){cli, inventory, store, added, .path = cli->arguments[i]});
     if (err == TALLY_OK && cli_flag(cli, "json"))
         err = print_json(cli, store, json_pack("{s:O}", "added", added));
+    const size_t count = json_array_size(added);
+
+    if (!cli_flag(cli, "json") && (err == TALLY_OK || count > 0))
+        cli_line(cli, NULL, "Stored %zu document%s in %s.", count, count == 1 ? "" : "s",
+                 store->path);
     return err;
 }
 
@@ -328,9 +336,10 @@ static enum tally_err upload(struct cli *cli, const struct inventory *inventory,
         return print_json(cli, store,
                           json_pack("{s:s, s:o}", "from", from.path, "uploaded",
                                     out_json_number(changes.copied)));
-    cli_line(cli, "documents", "%llu uploaded from %s, and %llu were already there",
-             (unsigned long long)changes.copied, from.path,
+    cli_line(cli, NULL, "Uploaded %llu document%s to %s, which had %llu already.",
+             (unsigned long long)changes.copied, changes.copied == 1 ? "" : "s", store->path,
              (unsigned long long)(own.count - changes.copied));
+    cli_detail(cli, "from", "%s", from.path);
     return TALLY_OK;
 }
 
@@ -384,7 +393,10 @@ static enum tally_err restore(struct cli *cli, const struct inventory *inventory
     if (err != TALLY_OK) return err;
     changes.copied += all.copied;
     if (cli_flag(cli, "json")) return print_json(cli, store, reconcile_json_changes(&changes));
-    reconcile_print_changes(cli->output, &changes);
+    cli_line(cli, NULL, "Copied %llu document%s to %s.", (unsigned long long)changes.copied,
+             changes.copied == 1 ? "" : "s", store->path);
+    if (cli->output->verbose || changes.deleted > 0 || changes.missing > 0)
+        reconcile_print_changes(cli->output, &changes);
     return TALLY_OK;
 }
 
@@ -446,7 +458,11 @@ static enum tally_err purge(struct cli *cli, const struct inventory *inventory,
     if (cli_flag(cli, "json"))
         return print_json(cli, store,
                           json_pack("{s:o}", "deleted", out_json_number(erasing.deleted)));
-    cli_line(cli, "documents", "%llu deleted", (unsigned long long)erasing.deleted);
+    cli_line(cli, NULL, "Deleted %llu document%s from %s%s.",
+             (unsigned long long)erasing.deleted, erasing.deleted == 1 ? "" : "s", store->path,
+             erasing.stores[1] == NULL || text_same(own.path, store->path)
+                 ? ""
+                 : " and your private folder");
     return TALLY_OK;
 }
 
@@ -496,7 +512,7 @@ static enum tally_err run(struct cli *cli)
                                  &ledger_id);
     source_close(&source);
     if (err == TALLY_OK) err = open_store(cli, &ledger_id, &config, &store);
-    if (err == TALLY_OK && !cli_flag(cli, "json")) cli_line(cli, "store", "%s", store.path);
+
     if (err == TALLY_OK) err = work(cli, &inventory, &ledger_id, &store);
     if (err == TALLY_OK && stores && config == NULL)
         workflow_warn_of_store(&cli->context, &store, &ledger_id, NULL);

@@ -223,8 +223,12 @@ static void print_text(struct cli *cli, const struct reading *before,
 {
     const struct schedule_line now = in_effect(after), then = after->lines.permanent;
 
-    cli_line(cli, "file", "%s", cli_text(cli, "enforcement-file"));
-    if (before != NULL && before->err == TALLY_OK) print_mode(cli, "before", in_effect(before));
+    const bool is_change = before != NULL;
+
+    if (!is_change || cli->output->verbose)
+        cli_line(cli, "file", "%s", cli_text(cli, "enforcement-file"));
+    if (is_change && cli->output->verbose && before->err == TALLY_OK)
+        print_mode(cli, "before", in_effect(before));
     if (after->err != TALLY_OK) {
         cli_line(cli, state_of(after), "%s", after->why.text);
         cli_line(cli, "gates", "use the stricter of their starting and their last mode%s",
@@ -237,7 +241,8 @@ static void print_text(struct cli *cli, const struct reading *before,
     if (now.has_mode) cli_line(cli, "gates", "%s", effects[now.mode]);
     if (now.until_ms == 0) return;
     print_mode(cli, "then", then);
-    if (then.has_mode) cli_line(cli, "gates", "%s", effects[then.mode]);
+    if (then.has_mode && (!is_change || cli->output->verbose))
+        cli_line(cli, "gates", "%s", effects[then.mode]);
 }
 
 static const char *name_or_null(struct schedule_line line)

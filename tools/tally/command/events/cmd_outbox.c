@@ -119,9 +119,10 @@ static void sent(void *context, const struct tally_recorded *recorded)
 
     if (recorded->receipt.size > 0) {
         shown->count++;
-        cli_line(shown->cli, NULL, "%s is record %llu%s", OUT_HEX(recorded->event_hash),
-                 (unsigned long long)recorded->index,
-                 recorded->failed_rules_count == 0 ? "" : ", denied");
+        if (shown->cli->output->verbose || recorded->failed_rules_count > 0)
+            cli_line(shown->cli, NULL, "%s is record %llu%s", OUT_HEX(recorded->event_hash),
+                     (unsigned long long)recorded->index,
+                     recorded->failed_rules_count == 0 ? "" : ", denied");
         if ((err != TALLY_OK && err != TALLY_E_DENIED) ||
             late_is_among(recorded->failed_rules, recorded->failed_rules_count))
             cli_note(shown->cli, "event %s: %s", OUT_HEX(recorded->event_hash), recorded->why);

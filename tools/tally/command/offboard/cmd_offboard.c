@@ -188,11 +188,12 @@ static void take_steps(struct offboard *offboard, const char *cause)
         offboard, FINDING_UNCHECKED, "server", NULL,
         "no server was contacted; each one ends the principal's reading once it has the "
         "record, but an account can still check artifacts until 'tally account erase' or "
-        "'block'");
+        "'block'",
+        .is_standing = true);
     OFFBOARD_ADD(offboard, FINDING_UNCHECKED, "shared", NULL,
                  "close the person's account at your identity provider or proxy, and replace "
                  "shared credentials that the person knew",
-                 "tally report access");
+                 "tally report access", .is_standing = true);
     if (text_same(cause, "compromise"))
         OFFBOARD_ADD(offboard, FINDING_UNCHECKED, "compromise", NULL,
                      "what an attacker has signed counts until the key is declared compromised",
@@ -288,6 +289,12 @@ const struct cli_command command_principal_offboard = {
         "The suspension needs only the nodes. The output ends with what others must take over, "
         "what the command cannot check, and the steps that are left. The exit status is that "
         "of the first step that is left. Repeating the command is safe.\n\n"
+        "The command contacts no server. Each one ends the reading once it has the record, but "
+        "an account can check artifacts until 'tally account erase' or 'tally account block'. "
+        "Links that the person signed end too. Close the account at your identity provider or "
+        "proxy yourself. "
+        "Replace the shared credentials that the person knew, and the root keys with 'tally "
+        "root rotate' if the person had one; the ledger does not record who holds them.\n\n"
         "A signer in --with=NAME is awaited only for the events that need that signature. "
         "Each event's receipt or .pending file is in $TALLY_RECEIPTS or the working directory.",
     .examples = "tally principal offboard carol --key=alice --with=bob --dry-run\n"

@@ -1,4 +1,6 @@
 /* Lists what depends on a leaver, and what other people must therefore take over. */
+#include <jansson.h>
+
 #include "auditor/review/review.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
@@ -218,6 +220,18 @@ static enum tally_err list_quorums(struct offboard *offboard, const struct staff
 
 /* ---- keys ---- */
 
+/* Setup lets only administrators sign links, and a repeated run ends none. */
+static bool likely_ends_links(const struct offboard *offboard,
+                              const struct staff_principal *person)
+{
+    if (json_array_size(offboard->findings[FINDING_DONE]) == 0 &&
+        json_array_size(offboard->findings[FINDING_PLANNED]) == 0)
+        return false;
+    MAP_EACH (&person->roles, role)
+        if (text_same(role->grant.name, "admin")) return true;
+    return false;
+}
+
 static void list_key_uses(struct offboard *offboard, const struct staff *staff,
                           const struct staff_principal *person)
 {
@@ -240,14 +254,16 @@ static void list_key_uses(struct offboard *offboard, const struct staff *staff,
             offboard,
             "the ledger does not record who holds the root keys; replace them if %s had one",
             offboard->name),
-        rotate);
+        rotate, .is_standing = true);
+
     if (person->keys.map.count > 0)
         DEPENDS(offboard, "links", NULL,
                 OFFBOARD_TEXT(offboard,
                               "if a server's links_by has a key of %s, the links that it "
                               "signed end too, and their holders need new ones",
                               offboard->name),
-                "tally console link --for=NAME --until=90d URL");
+                "tally console link --for=NAME --until=90d URL",
+                .is_standing = !likely_ends_links(offboard, person));
 }
 
 void offboard_dependants(struct offboard *offboard, const struct staff *staff)

@@ -31,6 +31,7 @@ struct finding {
     uint64_t index;         /* of the record; or 0 */
     struct json_t *effects; /* borrowed, from effects_json(); or NULL */
     enum tally_err err;     /* of FINDING_LEFT */
+    bool is_standing;       /* the help says it, so the text has it only with --verbose */
 };
 
 struct offboard {
@@ -51,7 +52,8 @@ struct offboard {
 
 /* ---- findings.c ---- */
 
-/* Adds a finding, and prints it at once if it is a step that succeeded. */
+/* Adds a finding. A step that succeeded is printed at once if it has effects, in a dry run, and
+ * with --verbose. */
 void offboard_add(struct offboard *offboard, struct finding finding);
 #define OFFBOARD_ADD(offboard, ...)                                                            \
     offboard_add(offboard, (struct finding){.state = __VA_ARGS__})

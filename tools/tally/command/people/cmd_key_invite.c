@@ -68,9 +68,8 @@ static enum tally_err run_invite(struct cli *cli)
         return cli_json(cli, "{s:s, s:s}", "principal", principal, "link", link);
     cli_printf(cli, "%s\n", link);
     cli_note(cli,
-             "send this link to the person. When you receive %s.pub, compare its code with "
-             "theirs ('tally key show'), and then run 'tally principal onboard', or 'tally key "
-             "enrol' for a person who is registered",
+             "send this link to the person, and compare their code with that of 'tally key "
+             "show %s.pub' before you enrol the key",
              principal);
     return TALLY_OK;
 }

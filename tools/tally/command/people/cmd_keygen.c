@@ -18,6 +18,7 @@
 #include "crypto/keys/keyfile.h"
 #include "crypto/keys/log_key_file.h"
 #include "crypto/keys/passphrase.h"
+#include "crypto/keys/public_file.h"
 #include "crypto/keys/ssh_agent.h"
 #include "crypto/secret.h"
 
@@ -35,7 +36,7 @@ static enum tally_err print_key(struct cli *cli, const char *path, const char *p
 {
     const struct bytes key = pubkey_bytes(&spec->key);
     const char *type = pubkey_type_name(pubkey_type(key));
-    char text[VKEY_TEXT_MAX], key_hex[2 * PUBKEY_SIZE_MAX + 1];
+    char text[VKEY_TEXT_MAX], key_hex[2 * PUBKEY_SIZE_MAX + 1], code[PUBLIC_FILE_CODE_SIZE];
     struct tally_hash key_id;
     struct vkey vkey;
     const bool has_vkey = pubkey_type(key) == PUBKEY_ED25519 &&
@@ -50,17 +51,21 @@ static enum tally_err print_key(struct cli *cli, const char *path, const char *p
                         "key_id", out_json_hash(key_id.bytes), "public_key", key_hex, "type",
                         type, "held_by", custody_names[spec->custody]);
     if (spec->custody == KEY_PLAIN || spec->custody == KEY_ENCRYPTED)
-        cli_line(cli, "secret", "%s (keep it safe; it cannot be recovered)", path);
+        cli_line(cli, NULL,
+                 "Created the secret key %s. Keep it safe, because it cannot be recovered.",
+                 path);
     else
-        cli_line(cli, "key", "%s (the secret stays with %s%s)", path,
+        cli_line(cli, NULL, "Created the key file %s. The secret stays with %s%s.", path,
                  spec->custody == KEY_PROGRAM ? "tally-signer-" : "ssh-agent",
                  spec->program.name);
-    cli_line(cli, "public", "%s", public_path);
+    (void)public_file_code(&(struct public_file){.key = spec->key}, code);
+    cli_line(cli, NULL, "Send %s to the administrators, and read them its code: %s",
+             public_path, code);
     if (has_vkey)
-        cli_line(cli, "vkey", "%s", text);
+        cli_detail(cli, "vkey", "%s", text);
     else
         cli_line(cli, "type", "%s (needs feature level 4; cannot be a root key)", type);
-    cli_line(cli, "key id", "%s", OUT_HEX(key_id.bytes));
+    cli_detail(cli, "key id", "%s", OUT_HEX(key_id.bytes));
     return TALLY_OK;
 }
 
@@ -307,13 +312,15 @@ static enum tally_err run_passphrase(struct cli *cli)
     if (cli_flag(cli, "json"))
         return cli_json(cli, "{s:s, s:s, s:s}", "name", spec.name, "key", cli->arguments[0],
                         "held_by", custody_names[spec.custody]);
-    cli_line(cli, "secret", "%s (%s)", cli->arguments[0],
-             spec.custody == KEY_PLAIN ? "not encrypted"
-                                       : "encrypted; earlier copies and backups are unchanged");
+    cli_line(cli, NULL,
+             spec.custody == KEY_PLAIN
+                 ? "The key %s is now not encrypted."
+                 : "Encrypted the key %s. Earlier copies and backups are unchanged.",
+             cli->arguments[0]);
     if (spec.incarnation != 0 && spec.custody == KEY_ENCRYPTED)
-        cli_line(cli, "note",
-                 "the next start needs this passphrase, from --passphrase-file or "
-                 "TALLY_PASSPHRASE_FILE");
+        cli_line(cli, NULL,
+                 "The next start needs this passphrase, from --passphrase-file or "
+                 "TALLY_PASSPHRASE_FILE.");
     return TALLY_OK;
 }
 

@@ -28,9 +28,9 @@ const char *bindings_default_file(void)
     return has_service() ? SERVICE_FOLDER "/" ACCOUNTS_NAME : SERVER_FOLDER "/" ACCOUNTS_NAME;
 }
 
-/* Does the configuration beside an accounts file lack this issuer? It is false if there is no
- * valid one, and the statement about a binding therefore names its issuer. */
-static bool is_former_issuer(struct region *region, const char *accounts, const char *issuer)
+/* Does the configuration beside an accounts file lack this issuer or, for NULL, sign-in? It is
+ * false without a valid one, so the statement about a binding names its issuer. */
+static bool server_lacks(struct region *region, const char *accounts, const char *issuer)
 {
     const char *path = region_printf(region, "%.*sserver.yaml",
                                      (int)(text_last_segment(accounts) - accounts), accounts);
@@ -41,14 +41,16 @@ static bool is_former_issuer(struct region *region, const char *accounts, const 
     struct server_config *config = NULL;
 
     output_begin(&output);
-    const bool former =
+    const bool lacks =
         server_config_load(&output, path, &config) == TALLY_OK &&
-        !sign_in_has_issuer(server_config_settings(config)->access.oidc, issuer);
+        (issuer == NULL
+             ? server_config_settings(config)->access.oidc == NULL
+             : !sign_in_has_issuer(server_config_settings(config)->access.oidc, issuer));
 
     server_config_close(config);
     (void)fclose(unshown);
     free(faults);
-    return former;
+    return lacks;
 }
 
 /* Returns why the file shows no binding of the principal, or NULL if it has one. */
@@ -66,7 +68,7 @@ static const char *add_file(struct region *region, const char *path, const char 
         const struct account one = accounts_get(accounts, json_object_iter_key(at));
 
         if (one.state != ACCOUNT_BOUND || !text_same(one.principal, name)) continue;
-        if (one.issuer != NULL && is_former_issuer(region, path, one.issuer)) {
+        if (one.issuer != NULL && server_lacks(region, path, one.issuer)) {
             former = region_strdup(region, one.issuer);
             continue;
         }
@@ -105,7 +107,7 @@ struct bindings bindings_of(struct cli *cli, const char *name)
     while (text_part(&paths, path, sizeof path)) {
         const char *why = add_file(cli->region, path, name, &found);
 
-        if (why == NULL) continue;
+        if (why == NULL || server_lacks(cli->region, path, NULL)) continue;
         found.warning = region_printf(
             cli->region,
             "%s; an account that signs in under another name than %s keeps its access unless "

@@ -20,6 +20,7 @@
 #include "base/text/text.h"
 #include "command/options.h"
 #include "command/readers/reader_ledger.h"
+#include "command/typed_options.h"
 #include "config/node_config.h"
 #include "crypto/x509/issuer.h"
 #include "crypto/x509/pem.h"
@@ -166,9 +167,9 @@ static enum tally_err change_reading(struct cli *cli, json_t *payload,
         out_put(result, "record", out_json_number(recording.submit.index));
         err = out_json(cli->output, json_incref(result));
     } else if (err == TALLY_OK) {
-        cli_line(cli, "reading", "%s", text);
+        if (admission == NULL || cli->output->verbose) cli_line(cli, "reading", "%s", text);
         cli_line(cli, "record", "%llu", (unsigned long long)recording.submit.index);
-        cli_line(cli, "next", "check that 'tally cluster status' says \"%s\"", reading);
+        cli_next(cli, "tally cluster status%s", typed_options(cli, "cluster,ca,cert,cert-key"));
     }
     return end_recording(&recording, err);
 }
@@ -191,7 +192,8 @@ static enum tally_err run_restrict(struct cli *cli)
                       ? NULL
                       : out_json_hex(admission.revoked.data, admission.revoked.size)),
         &admission, "restricted",
-        "restricted to the readers of these authorities, on every present and future member");
+        "restricted to the readers of these authorities, on every present and future "
+        "member");
 }
 
 static enum tally_err run_open(struct cli *cli)
@@ -312,15 +314,13 @@ static enum tally_err run_init(struct cli *cli)
     if (cli_flag(cli, "json"))
         return cli_json(cli, "{s:s, s:s+, s:s+}", "authority", path, "ca", path, "/readers.ca",
                         "crl", path, "/readers.crl");
-    cli_line(cli, "authority", "%s (store it securely, not on a node)", path);
-    (void)fputs("\nIssue a certificate to each client with 'tally reader issue', and then run "
-                "'tally reader\n"
-                "restrict'. Below feature level 5, instead copy readers.ca and readers.crl "
-                "next to each\n"
-                "node's configuration file, add these lines to the file, and restart the nodes "
-                "one at a\n"
-                "time:\n\n" NODE_CONFIG_READERS_ISSUED,
-                cli->output->out);
+    cli_line(cli, NULL,
+             "Created the readers' authority in %s. Store it securely, and not on a node.",
+             path);
+    cli_next(cli, "tally reader issue NAME --access=full%s", typed_options(cli, "authority"));
+    if (cli->output->verbose)
+        cli_printf(cli, "Below feature level 5, each node's configuration "
+                        "needs:\n" NODE_CONFIG_READERS_ISSUED);
     return TALLY_OK;
 }
 
@@ -364,9 +364,13 @@ static enum tally_err issue(struct cli *cli, struct reader_folder *folder)
     if (cli_flag(cli, "json"))
         return cli_json(cli, "{s:s, s:o}", "file", out, "certificate",
                         json_reader(&reader, "valid"));
-    print_reader(cli, &reader, "valid");
-    cli_line(cli, "file", "%s (it includes the private key; the reader sets TALLY_CERT to it)",
-             out);
+    cli_line(cli, NULL, "Issued a certificate with %s access to %s, valid until %s.",
+             reader.access, reader.name, OUT_TIME_S(reader.end_s));
+    cli_line(
+        cli, NULL,
+        "Send %s privately, because it includes the key. The reader sets TALLY_CERT to it.",
+        out);
+    if (cli->output->verbose) print_reader(cli, &reader, "valid");
     return TALLY_OK;
 }
 
@@ -555,10 +559,11 @@ static enum tally_err revoke_selected(struct cli *cli, struct reader_folder *fol
                                 : cluster_fail(cli->output, asked, &diag);
     if (err == TALLY_OK) err = list(cli, folder, index != 0 ? NULL : &recorded);
     if (index != 0)
-        cli_note(cli,
-                 "the ledger has the revocation as record %llu, so every member refuses the "
-                 "certificate",
-                 (unsigned long long)index);
+        output_routine(
+            cli->output,
+            "the ledger has the revocation as record %llu, so every member refuses the "
+            "certificate",
+            (unsigned long long)index);
     else
         cli_note(cli,
                  "the ledger does not record the revocation, so the nodes may still admit the "
@@ -599,7 +604,11 @@ const struct cli_command command_reader_init = {
     .description =
         "Creates a directory with the authority's key, its certificate readers.ca and its "
         "revocation list readers.crl. 'tally reader restrict' then restricts the ledger to the "
-        "authority's readers. 'tally setup' does both for a new ledger.",
+        "authority's readers, so first issue a certificate to each client. 'tally setup' does "
+        "all this for a new ledger.\n\n"
+        "Below feature level 5, instead copy readers.ca and readers.crl next to each node's "
+        "configuration file, add the lines that --verbose prints to the file, and restart the "
+        "nodes one at a time.",
     .examples = "tally reader init",
     CLI_EXITS(init_exits),
     .run = run_init,

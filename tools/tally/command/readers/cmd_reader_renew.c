@@ -269,12 +269,9 @@ static enum tally_err renew_in(struct cli *cli, struct reader_folder *folder)
     if (renewing.renewed_count == 0)
         cli_line(cli, NULL, "no certificate was renewed; --within sets how far to look ahead");
     else
-        (void)fputs(
-            "\nEach file includes a private key. Rename it over the file that its reader's "
-            "TALLY_CERT\nor reader_certificate names, and keep that file's owner and mode. "
-            "Running programs need\nno restart. The nodes need no change, because the "
-            "authority and its revocation list\nnever expire.\n",
-            cli->output->out);
+        cli_line(cli, NULL,
+                 "Each file includes a private key. Rename it over the reader's present file, "
+                 "and keep that file's owner and mode.");
     return TALLY_OK;
 }
 
@@ -316,7 +313,9 @@ const struct cli_command command_reader_renew = {
         "valid until they expire.\n\n"
         "Each reader gets the file DIR/NAME.pem, or NAME@LEVEL.pem if the name has both access "
         "levels. An earlier certificate of that reader in the file is replaced, and the file "
-        "keeps its owner and mode. The authority and its revocation list never expire. The "
+        "keeps its owner and mode. A reader's TALLY_CERT or reader_certificate names the file "
+        "that it replaces. Running programs need no restart, and the nodes no change. The "
+        "authority and its revocation list never expire. The "
         "command warns if the ledger of $TALLY_CLUSTER records only other authorities.",
     .examples = "tally reader renew\ntally reader renew serving --valid=90d --out=/etc/tally",
     CLI_EXITS(renew_exits),

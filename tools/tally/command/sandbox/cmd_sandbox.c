@@ -421,7 +421,8 @@ static void print_shell(const struct sandbox *sandbox, FILE *out)
 
 static void print_description(const struct sandbox *sandbox, const char *console)
 {
-    struct output to_stderr = {.out = sandbox->cli->output->err};
+    struct output to_stderr = {.out = sandbox->cli->output->err,
+                               .verbose = sandbox->cli->output->verbose};
     char line[LINE_SIZE];
     struct text text = text_begin(line, sizeof line);
 
@@ -429,28 +430,24 @@ static void print_description(const struct sandbox *sandbox, const char *console
         text_put(&text, "%s%s (%s, %s)", i == 0 ? "" : ", ", people[i].name, people[i].roles[0],
                  people[i].roles[1]);
     out_line(&to_stderr, NULL,
-             "A throw-away ledger with one node is running. 'tally sandbox stop' removes it.");
-    out_line(&to_stderr, "directory", "%s", sandbox->directory);
-    out_line(&to_stderr, "node", "%s, process %d", sandbox->url,
-             (int)sandbox->children[SANDBOX_TALLYD]);
-    out_line(&to_stderr, "console", "%s",
-             console[0] != '\0'
-                 ? console
-                 : "off; 'tally sandbox start --serve' includes the web console");
-    out_line(&to_stderr, "people", "%s", line);
-    out_line(&to_stderr, "keys", "Commands sign as alice; --key=bob signs as bob.");
-    out_line(&to_stderr, "policy",
-             "Someone other than the author must approve a version for " SANDBOX_ENVIRONMENT
-             " (policy.yaml).");
-    out_line(&to_stderr, "trust file",
-             SANDBOX_TRUST " has the public keys with which commands verify answers.");
-    out_line(&to_stderr, "folders", "'base' is the base model " SANDBOX_BASE ".");
-    out_line(&to_stderr, "", "'live-adapter' is " LIVE ", which is approved and deployed.");
-    out_line(&to_stderr, "", "'adapter' is a LoRA adapter that is not registered yet.");
-    out_line(&to_stderr, "next", NEXT);
+             "Started a throw-away ledger in %s. 'tally sandbox stop' removes it.",
+             sandbox->directory);
+    out_line(&to_stderr, NULL, "It has %s. You sign as alice.", line);
+    if (console[0] != '\0') out_line(&to_stderr, "console", "%s", console);
+    out_detail(&to_stderr, "node", "%s, process %d", sandbox->url,
+               (int)sandbox->children[SANDBOX_TALLYD]);
+    out_detail(&to_stderr, "policy",
+               "Someone other than the author must approve a version for " SANDBOX_ENVIRONMENT
+               " (policy.yaml).");
+    out_detail(&to_stderr, "trust file",
+               SANDBOX_TRUST " has the public keys with which commands verify answers.");
+    out_detail(&to_stderr, "folders", "'base' is the base model " SANDBOX_BASE ".");
+    out_detail(&to_stderr, "", "'live-adapter' is " LIVE ", which is approved and deployed.");
+    out_detail(&to_stderr, "", "'adapter' is a LoRA adapter that is not registered yet.");
     if (isatty(fileno(sandbox->cli->output->out)) == 1)
         out_line(&to_stderr, NULL,
                  "First paste the export and cd commands above into your shell.");
+    out_next(&to_stderr, NEXT);
 }
 
 static enum tally_err print_json(const struct sandbox *sandbox, const char *console)

@@ -226,7 +226,7 @@ static enum tally_err revoke_token(struct cli *cli)
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "json"))
         return cli_json(cli, "{s:s, s:b}", "name", name, "revoked", true);
-    cli_line(cli, "revoked", "%s", name);
+    cli_line(cli, NULL, "Revoked the token %s.", name);
     return TALLY_OK;
 }
 

@@ -141,8 +141,8 @@ static enum tally_err run_accept(struct cli *cli)
     } else if (cli_flag(cli, "json")) {
         err = cli_json(cli, "{s:O}", "accepted", json_object_get(witness.stopped, "data"));
     } else {
-        cli_line(cli, "accepted", "recovery %s", id);
-        cli_line(cli, "next", "restart 'tally witness run', which then signs again");
+        cli_line(cli, NULL, "Accepted the recovery %s.", id);
+        cli_line(cli, NULL, "Restart the witness, which then signs again.");
     }
     witness_close(&witness);
     return err;

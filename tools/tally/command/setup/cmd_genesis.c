@@ -96,7 +96,7 @@ static enum tally_err print_unsealed(struct cli *cli, const struct genesis *gene
                         json_missing(genesis), "receipts", publication_json(&margin), "sites",
                         publication_sites_json(&margin));
     print_genesis(cli, genesis);
-    publication_print(cli->output, &margin);
+    publication_print_risks(cli->output, &margin);
     if (policy != NULL)
         cli_line(cli, "policy",
                  "%s; publish it with 'tally policy publish' once the ledger is running",
@@ -272,12 +272,14 @@ static enum tally_err run_seal(struct cli *cli)
                         out_json_hash(made.ledger_id.bytes), "origin", trust_origin(trust),
                         "genesis", out, "trust", trust_path, "tolerates",
                         (int)trust_tolerates(trust), REQUIREMENT_KEY, trust->needs_proofs);
-    print_genesis(cli, &genesis);
-    cli_line(cli, "ledger id", "%s", OUT_HEX(made.ledger_id.bytes));
-    cli_line(cli, "genesis", "%s (pass it to 'tallyd init' on every node)", out);
-    cli_line(cli, "trust",
-             "%s (give it to every verifier; it tolerates %u compromised node %s)", trust_path,
-             trust_tolerates(trust), trust_tolerates(trust) == 1 ? "key" : "keys");
+    if (cli_flag(cli, "key") || cli->output->verbose) print_genesis(cli, &genesis);
+    cli_line(cli, NULL, "Sealed the ledger %s, with the id %s.", genesis.event.genesis.name,
+             OUT_HEX(made.ledger_id.bytes));
+    cli_line(cli, NULL,
+             "Pass %s to 'tallyd init' on every node. Give %s to every verifier; it tolerates "
+             "%u compromised node %s.",
+             out, trust_path, trust_tolerates(trust),
+             trust_tolerates(trust) == 1 ? "key" : "keys");
     requirement_print(cli->output, trust->needs_proofs, genesis.event.genesis.feature_level);
     return TALLY_OK;
 }

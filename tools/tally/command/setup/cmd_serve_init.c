@@ -16,6 +16,7 @@
 #include "client/documents/documents_client.h"
 #include "command/readers/reader_folder.h"
 #include "command/setup/server_files.h"
+#include "command/shell_word.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/secret.h"
 #include "formats/note/trust.h"
@@ -297,23 +298,27 @@ static enum tally_err print_init(struct cli *cli, const struct server_files *fil
                  "the new server starts without the documents in %s; copy their folder with "
                  "'tally documents restore %s --unreferenced --server-config=%s/server.yaml'",
                  store.path, store.server == NULL ? store.path : "DIR", files->folder);
-    cli_note(cli, "if it replaces 'tally gateway', 'console', 'notify' or 'tiles', move their "
-                  "tokens and queues before you start it; see docs/operations/upgrade.md");
+    if (has_store)
+        cli_note(cli,
+                 "if it replaces 'tally gateway', 'console', 'notify' or 'tiles', move their "
+                 "tokens and queues before you start it; see docs/operations/upgrade.md");
+
     if (cli_flag(cli, "json"))
         return cli_json(cli, "{s:s+, s:s, s:s*}", "config", files->folder, "/server.yaml",
                         "server", files->url, "authority", files->authority);
-    cli_line(cli, "server", "%s/server.yaml (for %s)", files->folder, files->url);
+    cli_line(cli, NULL, "Wrote %s/server.yaml for %s.", files->folder, files->url);
     if (files->authority != NULL)
-        cli_line(cli, "reader", "%s/reader.pem (issued by the authority in %s)", files->folder,
-                 files->authority);
+        cli_detail(cli, "reader", "%s/reader.pem (issued by the authority in %s)",
+                   files->folder, files->authority);
     else
         cli_line(cli, "reader",
                  "no certificate; if the nodes restrict reading, set reader_certificate");
     (void)fputc('\n', cli->output->out);
     server_files_print_steps(files, cli->output);
     cli_line(cli, NULL, "Then name the server in the trust file, and distribute it:");
-    cli_line(cli, NULL, "    tally trust documents --trust=%s %s", cli_text(cli, "trust"),
-             files->url);
+    cli_line(cli, NULL, "    tally trust documents --trust=%s %s",
+             shell_word(cli->region, cli_text(cli, "trust")),
+             shell_word(cli->region, files->url));
     return TALLY_OK;
 }
 
@@ -378,7 +383,9 @@ const struct cli_command command_serve_init = {
         "--server' does the same for a new ledger.\n\nThe server listens on the port of its "
         "URL. Obtain its HTTPS certificate from an authority that your browsers trust. It "
         "admits no anonymous caller, its tokens expire after 365 days, and tokens and links "
-        "read documents only if they have a scope.",
+        "read documents only if they have a scope.\n\nIf it replaces 'tally gateway', "
+        "'console', 'notify' or 'tiles', move their tokens and queues before you start it; see "
+        "docs/operations/upgrade.md.",
     .examples = "tally serve init --server=https://tally.acme.example/ --tls-cert=https.crt "
                 "--tls-key=https.key --links-by=alice.pub,bob.pub",
     CLI_EXITS(exits),

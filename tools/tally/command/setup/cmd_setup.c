@@ -145,7 +145,8 @@ static void print_left_open(const struct setup *setup)
 {
     struct cli *cli = setup->cli;
 
-    cli_line(cli, "defaults", "without --production, monitoring is off%s",
+    cli_line(cli, "defaults", "without --production, monitoring is off%s%s",
+             setup->server.url != NULL ? ", the server has no access log" : "",
              setup->made.count > 0 ? ", and the new keys are not encrypted" : "");
     if (setup->roots.threshold == 1)
         cli_line(cli, "", "one root key alone controls the ledger");
@@ -154,7 +155,6 @@ static void print_left_open(const struct setup *setup)
     else if (!records_readers(cli))
         cli_line(cli, "",
                  "anyone can read from a node that was set up without --restrict-reading");
-    if (setup->server.url != NULL) cli_line(cli, "", "the server has no access log");
 }
 
 static void print_variables(const struct setup *setup)
@@ -172,48 +172,63 @@ static void print_variables(const struct setup *setup)
         cli_line(cli, NULL, "    export TALLY_CERT=$PWD/%s.pem", setup->people.names[0]);
 }
 
-/* Prints the files and the next steps, or their JSON. */
+/* Says which secrets the command has created, and where each belongs. */
+static void print_secrets(const struct setup *setup)
+{
+    struct cli *cli = setup->cli;
+    const bool has_keys = setup->made.count > (setup->makes_root ? 1 : 0);
+
+    if (has_keys || is_restricted(setup))
+        cli_line(cli, NULL, "Give each person their own %s%s%s.", has_keys ? "key NAME" : "",
+                 has_keys && is_restricted(setup) ? " and " : "",
+                 is_restricted(setup) ? "certificate NAME.pem" : "");
+    cli_line(cli, NULL, "Store %s%s securely, and not on a node.",
+             setup->makes_root ? "the root key 'root'" : "each root key",
+             is_restricted(setup) ? " and the folder '" READER_FOLDER "'" : "");
+}
+
+static void print_details(const struct setup *setup)
+{
+    struct cli *cli = setup->cli;
+
+    for (size_t i = 0; i < setup->made.count; i++)
+        cli_detail(cli, i == 0 ? "keys" : "", "%s", setup->made.names[i]);
+    cli_detail(cli, "root keys", "%u, of which %u must sign", setup->roots.count,
+               setup->roots.threshold);
+    if (setup->server.url != NULL) {
+        cli_detail(cli, "settings",
+                   "NAME.env (for the nodes' own addresses, beside the person's other files)");
+        cli_detail(cli, "server", SERVER_FOLDER " (the configuration and secrets of %s)",
+                   setup->server.url);
+    }
+    if (setup->context != NULL)
+        cli_detail(cli, "context", "%s (the first person's settings, saved in %s)",
+                   context_word(setup->context), setup->context);
+    if (setup->genesis.leader_site[0] != '\0')
+        cli_detail(cli, "leader", "preferably at %s", setup->genesis.leader_site);
+}
+
+/* Prints the files and the next steps, or their JSON. An empty line precedes the steps, which
+ * tally-bootstrap takes itself and therefore omits. */
 static enum tally_err print_result(struct setup *setup)
 {
     const struct ledger_config *config = &setup->genesis.config;
     struct cli *cli = setup->cli;
-    const char *leader_site = text_or_null(setup->genesis.leader_site);
-    char keys[PEOPLE_MAX * (LIMIT_NAME_SIZE + 2)];
-    struct text key = text_begin(keys, sizeof keys);
 
     publication_margin(config, setup->genesis.event.genesis.stolen_keys, NULL, &setup->margin);
     const char *advice = setup->context == NULL ? NULL : context_offer(cli, setup->context);
 
     if (cli_flag(cli, "json")) return print_json(setup);
-    for (size_t i = setup->makes_root ? 1 : 0; i < setup->made.count; i++)
-        text_put(&key, "%s%s", key.at == 0 ? "" : ", ", setup->made.names[i]);
-    cli_line(cli, "genesis", "%s (the first record of the ledger %s)", SETUP_GENESIS,
+    cli_line(cli, NULL,
+             "Created the ledger %s: " SETUP_GENESIS " for its nodes, and " SETUP_TRUST
+             " for every client and verifier.",
              setup->genesis.event.genesis.name);
-    cli_line(cli, "trust", "%s (give it to every client and verifier)", SETUP_TRUST);
+    print_secrets(setup);
+    print_details(setup);
     requirement_print(cli->output, setup->trust.trust->needs_proofs,
                       setup->genesis.event.genesis.feature_level);
-    if (key.at > 0) cli_line(cli, "keys", "%s (give each person their own key)", keys);
-    if (setup->makes_root)
-        cli_line(cli, "root key", "root (store it securely, not on a node)");
-    else
-        cli_line(cli, "root keys", "%u, of which %u must sign (keep them offline, and apart)",
-                 setup->roots.count, setup->roots.threshold);
-    if (is_restricted(setup)) {
-        cli_line(cli, "readers", "NAME.pem (give each person their own certificate)");
-        cli_line(cli, "authority", READER_FOLDER " (store it securely, not on a node)");
-    }
-    if (setup->server.url != NULL) {
-        cli_line(cli, "settings",
-                 "NAME.env (for the nodes' own addresses, beside the person's other files)");
-        cli_line(cli, "server", SERVER_FOLDER " (the configuration and secrets of %s)",
-                 setup->server.url);
-    }
-    if (setup->context != NULL)
-        cli_line(cli, "context", "%s (the first person's settings, saved in %s)",
-                 context_word(setup->context), setup->context);
-    if (advice != NULL) cli_line(cli, "", "%s", advice);
-    if (leader_site != NULL) cli_line(cli, "leader", "preferably at %s", leader_site);
-    publication_print(cli->output, &setup->margin);
+    if (advice != NULL) cli_line(cli, NULL, "%s", advice);
+    publication_print_risks(cli->output, &setup->margin);
     if (!cli_flag(cli, "production")) print_left_open(setup);
     print_starts(setup);
     if (setup->server.url != NULL) server_files_print_steps(&setup->server, cli->output);

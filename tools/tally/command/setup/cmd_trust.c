@@ -11,6 +11,7 @@
 #include "base/text/text.h"
 #include "client/documents/documents_client.h"
 #include "command/options.h"
+#include "command/typed_options.h"
 #include "formats/note/trust_edit.h"
 #include "formats/receipt/trust_chain.h"
 #include "program/region.h"
@@ -115,16 +116,23 @@ static enum tally_err say(struct cli *cli, const struct renewal *renewal,
             trust_origin(trust), "config", out_json_number(renewal->past.config.version),
             "voters", (int)trust->witnesses_count - outsiders, "outside_witnesses", outsiders,
             "tolerates", (int)trust_tolerates(trust), REQUIREMENT_KEY, trust->needs_proofs);
-    for (uint32_t i = 0; i < renewal->past.config.members_count; i++)
-        if (renewal->past.config.members[i].voter)
-            cli_line(cli, "voter", "%s at %s", renewal->past.config.members[i].name,
-                     renewal->past.config.members[i].site);
+    const char *voters = "";
+
+    for (uint32_t i = 0; i < renewal->past.config.members_count; i++) {
+        const struct ledger_member *member = &renewal->past.config.members[i];
+
+        if (!member->voter) continue;
+        voters = region_printf(cli->region, "%s%s%s", voters, voters[0] == '\0' ? "" : ", ",
+                               member->name);
+        cli_detail(cli, "voter", "%s at %s", member->name, member->site);
+    }
+    cli_line(cli, NULL,
+             "Wrote %s, which trusts %s and tolerates %u compromised node %s. Give it to every "
+             "verifier.",
+             out, voters, trust_tolerates(trust), trust_tolerates(trust) == 1 ? "key" : "keys");
     if (outsiders > 0)
         cli_line(cli, "outside", "%u of %d witnesses must also cosign",
                  trust_outsiders_needed(trust), outsiders);
-    cli_line(cli, "trust",
-             "%s (give it to every verifier; it tolerates %u compromised node %s)", out,
-             trust_tolerates(trust), trust_tolerates(trust) == 1 ? "key" : "keys");
     requirement_print(cli->output, trust->needs_proofs, renewal->past.feature_level);
     return TALLY_OK;
 }
@@ -219,7 +227,7 @@ static enum tally_err keep_old(struct cli *cli, const struct renewal *renewal,
     const enum tally_err err = file_create(kept, text, 0644, &diag);
     if (err != TALLY_OK && err != TALLY_E_CONFLICT) return cli_fail(cli, err, &diag);
     if (!cli_flag(cli, "json"))
-        cli_line(cli, "before", "%s (a copy of the previous trust file)", kept);
+        cli_line(cli, NULL, "Kept the previous trust file as %s.", kept);
     return TALLY_OK;
 }
 
@@ -437,11 +445,12 @@ static enum tally_err run_require(struct cli *cli)
     if (cli_flag(cli, "json"))
         return cli_json(cli, "{s:s, s:b, s:b}", "trust", result_path(cli), REQUIREMENT_KEY,
                         true, "added", added);
-    cli_line(cli, "trust", "%s (%s)", result_path(cli),
-             added ? "the requirement was added" : "it already had the requirement");
+    cli_line(cli, NULL, "%s %s requires verified answers.", result_path(cli),
+             added ? "now" : "already");
     requirement_print(cli->output, true, 0);
-    cli_line(cli, "needs",
-             "a ledger at feature level 3, or 4 for --base and --strict, or 5 for --endpoint");
+    cli_line(cli, NULL,
+             "They need a ledger at feature level 3, or 4 for --base and --strict, or 5 for "
+             "--endpoint.");
     return TALLY_OK;
 }
 
@@ -495,12 +504,15 @@ static enum tally_err run_documents(struct cli *cli)
     if (err != TALLY_OK) return err;
     if (cli_flag(cli, "json"))
         return cli_json(cli, "{s:s, s:s?}", "trust", path, "documents", url);
-    cli_line(cli, "trust", "%s", path);
-    cli_line(cli, "documents", "%s", url == NULL ? "the file names no store" : url);
-    if (url != NULL)
-        cli_line(cli, "next",
-                 "give the file to all authors and approvers; 'tally documents upload' sends "
-                 "the documents that they already have");
+    if (url == NULL) {
+        cli_line(cli, NULL, "%s now names no document store.", path);
+        return TALLY_OK;
+    }
+    cli_line(cli, NULL, "%s now names the document store %s.", path, url);
+    cli_line(
+        cli, NULL,
+        "Give it to all authors and approvers, who then upload the documents that they have.");
+    cli_next(cli, "tally documents upload%s", typed_options(cli, "trust"));
     return TALLY_OK;
 }
 
@@ -615,7 +627,7 @@ static enum tally_err read_edit(struct cli *cli, struct trust_witness *witness,
 }
 
 static enum tally_err print_witnesses(struct cli *cli, const struct trust *trust,
-                                      const char *path)
+                                      const char *path, bool is_written)
 {
     if (trust_outsiders(trust) != 0 && trust->logs_count > 1)
         cli_note(cli, "the file lists one log key for each member, but a witness accepts only "
@@ -635,6 +647,20 @@ static enum tally_err print_witnesses(struct cli *cli, const struct trust *trust
                         text_or_null(trust->log_url), "witnesses", list, "witnesses_needed",
                         (int)trust_outsiders_needed(trust), "tolerates",
                         (int)trust_tolerates(trust), REQUIREMENT_KEY, trust->needs_proofs);
+    }
+    if (is_written && !cli->output->verbose) {
+        cli_line(cli, NULL, "Wrote %s, which requires %u of %d outside witnesses.", path,
+                 (unsigned)trust_outsiders_needed(trust),
+                 __builtin_popcount(trust_outsiders(trust)));
+        for (uint32_t i = 0; i < trust->witnesses_count; i++)
+            if (!trust_is_member(trust, &trust->witnesses[i].key) &&
+                trust->witnesses[i].url[0] == '\0')
+                cli_note(
+                    cli,
+                    "warning: the witness %s has no URL, so no checkpoint is submitted to it",
+                    trust->witnesses[i].name);
+        requirement_print(cli->output, trust->needs_proofs, 0);
+        return TALLY_OK;
     }
     cli_line(cli, "trust", "%s", path);
     cli_line(cli, "log", "%s", trust->log_url[0] == '\0' ? "no URL" : trust->log_url);
@@ -696,10 +722,13 @@ static enum tally_err run_witness(struct cli *cli)
         trust_documents_url(text, server, NULL) == TALLY_OK &&
         documents_url_check(server, NULL) == TALLY_OK)
         edit.log_url = server;
-    if (err == TALLY_OK && (edit.add != NULL || edit.remove != NULL || edit.log_url != NULL ||
-                            edit.has_need || cli_flag(cli, "out")))
-        err = change_witnesses(cli, &edit, text, &chain);
-    if (err == TALLY_OK) err = print_witnesses(cli, trust_chain_now(chain), result_path(cli));
+    const bool writes =
+        err == TALLY_OK && (edit.add != NULL || edit.remove != NULL || edit.log_url != NULL ||
+                            edit.has_need || cli_flag(cli, "out"));
+
+    if (writes) err = change_witnesses(cli, &edit, text, &chain);
+    if (err == TALLY_OK)
+        err = print_witnesses(cli, trust_chain_now(chain), result_path(cli), writes);
     trust_chain_close(chain);
     return err;
 }

@@ -38,7 +38,7 @@ struct drill {
 
 static void step(const struct drill *drill, const char *text)
 {
-    if (!drill->cli->output->json) cli_note(drill->cli, "%s", text);
+    if (!drill->cli->output->json) output_routine(drill->cli->output, "%s", text);
 }
 
 /* ---- the new node -------------------------------------------------------------------- */
@@ -246,16 +246,18 @@ static enum tally_err print(const struct drill *drill)
                           out_json_number(build->newest_ms), "root_threshold",
                           (int)drill->roots_threshold, "root_keys", (int)drill->roots_count,
                           "documents", reconcile_json(&drill->documents))));
-    out_line(output, "ledger", "%s", build->past.name);
-    out_line(output, "records", "%llu, the newest dated %s", (unsigned long long)build->size,
-             OUT_TIME_MS(build->newest_ms));
-    out_line(output, "root", "%s", OUT_HEX(build->root.bytes));
-    snapshot_manifest_print(output, &drill->manifest);
-    reconcile_print(output, &drill->documents);
-    out_line(output, "root keys", "not tested; a real recovery needs %u of %u",
-             drill->roots_threshold, drill->roots_count);
     out_line(output, NULL,
-             "drill passed: a node started from the snapshot and recorded an event");
+             "The drill passed: a node started from the snapshot and recorded an event.");
+    out_line(output, NULL,
+             "The snapshot has %llu records, until %s. A real recovery also needs %u of the %u "
+             "root keys.",
+             (unsigned long long)build->size, OUT_TIME_S(build->newest_ms / 1000),
+             drill->roots_threshold, drill->roots_count);
+    out_detail(output, "ledger", "%s", build->past.name);
+    out_detail(output, "root", "%s", OUT_HEX(build->root.bytes));
+    snapshot_manifest_print_losses(output, &drill->manifest);
+    if (output->verbose || drill->documents.counts[STORED_MISSING] > 0)
+        reconcile_print(output, &drill->documents);
     return TALLY_OK;
 }
 

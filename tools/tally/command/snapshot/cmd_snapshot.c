@@ -621,8 +621,13 @@ static enum tally_err restore(struct cli *cli, struct server_config *config,
 
         return out_json(cli->output, snapshot_manifest_json(&manifest, object));
     }
-    snapshot_manifest_print(cli->output, &manifest);
-    reconcile_print_changes(cli->output, &restored.changes);
+    cli_line(cli, NULL,
+             "Restored the server's state of %s, but not its configuration, keys and tokens.",
+             OUT_TIME_S(manifest.server_ms / 1000));
+    snapshot_manifest_print_losses(cli->output, &manifest);
+    snapshot_manifest_warn(cli->output, &manifest);
+    if (cli->output->verbose || restored.changes.missing > 0)
+        reconcile_print_changes(cli->output, &restored.changes);
     if (manifest.has_waiting)
         cli_line(
             cli, "signatures",
@@ -637,10 +642,8 @@ static enum tally_err restore(struct cli *cli, struct server_config *config,
         cli_line(cli, "tokens",
                  "those with full access can only check and stop until you repeat the "
                  "revocations that the token file lacks, and run " ACCOUNTS_CONFIRM);
-    cli_line(cli, "omitted",
-             "the configuration with its keys and tokens, uploads that no event names, and who "
-             "uploaded a document");
-    cli_line(cli, "next", "start the server, and run 'tally documents purge'");
+    cli_detail(cli, "omitted", "uploads that no event names, and who uploaded a document");
+    cli_next(cli, "start the server, and run 'tally documents purge'");
     return TALLY_OK;
 }
 
