@@ -23,7 +23,7 @@ static enum tally_err take_release(struct workflow_run *run)
         const struct event_field *field = &run->fields->fields[i];
         json_t *report = nullptr;
 
-        if (!text_same(field->name, "advisory_digest")) continue;
+        if (run->report == nullptr || !text_same(field->name, "advisory_digest")) continue;
         TRY(workflow_value(run, field, "report", run->report, &report));
         TRY(workflow_set(run, field->name, report));
     }

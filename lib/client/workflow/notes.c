@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "base/os/file.h"
+#include "base/scoped.h"
 #include "base/text/leak.h"
 #include "base/text/lines.h"
+#include "base/text/text.h"
 #include "client/read/names.h"
 #include "client/workflow/defaults/defaults.h"
 #include "client/workflow/workflow_documents.h"
@@ -62,6 +64,44 @@ const struct workflow_option *notes_options(enum event_type type)
     }
 }
 
+const struct event_field *notes_document(const struct workflow *row)
+{
+    const struct event_message *message = event_payload(row->type);
+
+    if (row->type == EVENT_EVALUATION_RECORDED || row->type == EVENT_MONITORING_REPORTED)
+        return NULL; /* a tool writes these reports */
+    for (size_t i = 0; i < message->fields_count; i++) {
+        const struct event_field *field = &message->fields[i];
+
+        if (!field->document ||
+            workflow_word_in("hyper_parameters_digest log_digest", field->name))
+            continue;
+        /* Where a comment needs no document, it stays a salted one. */
+        if (!field->optional || notes_options(row->type) == NULL ||
+            text_same(row->name, "release"))
+            return field;
+    }
+    return NULL;
+}
+
+/* Stages the text as the event's document if no file is given for that, or else as a salted
+ * document beside it. */
+static enum tally_err stage_text(struct workflow_run *run, const char *kind,
+                                 struct bytes content)
+{
+    const struct event_field *field = notes_document(run->row);
+    struct document document;
+
+    if (field == NULL || workflow_has(run, field->name))
+        return workflow_commit(run, kind, content);
+    const enum tally_err err = document_of(content, NULL, &document, &run->diag);
+
+    if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
+    TRY(workflow_stage(run, kind, &document));
+    run->staged->need = NEED_ONLY_COPY;
+    return workflow_set_hash(run, field->name, run->staged->document.id.hash.bytes);
+}
+
 /* The bytes are stored as they were given; only the checks skip a byte order mark. A stop must
  * not be refused, so its text loses its credentials instead. */
 static enum tally_err commit_text(struct workflow_run *run, const char *kind,
@@ -84,7 +124,7 @@ static enum tally_err commit_text(struct workflow_run *run, const char *kind,
         return context_failf(run->context, TALLY_E_INVALID, "--%s: the text is empty", option);
     if (!event_is_stop(&(struct event){.type = run->row->type}) ||
         context_flag(run->context, LEAK_OPTION))
-        return workflow_commit(run, kind, content);
+        return stage_text(run, kind, content);
     char *masked = arena_printf(run->arena, "%.*s", (int)content.size, content.data);
 
     if (masked == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
@@ -92,13 +132,14 @@ static enum tally_err commit_text(struct workflow_run *run, const char *kind,
     if (found != NULL)
         context_note(run->context, "warning: %s in the %s was replaced with '" LEAK_MARKER "'",
                      found, kind);
-    return workflow_commit(run, kind, bytes_of(masked, strlen(masked)));
+    return stage_text(run, kind, bytes_of(masked, strlen(masked)));
 }
 
 enum tally_err notes_take(struct workflow_run *run)
 {
     const struct workflow_option *options = notes_options(run->row->type);
 
+    if (options == NULL && notes_document(run->row) != NULL) options = comment;
     if (options == NULL) return TALLY_OK;
     const char *kind = options[0].name, *text = context_text(run->context, kind);
     const char *path = context_text(run->context, options[1].name);

@@ -403,7 +403,7 @@ static const struct workflow rows[] = {
      .summary = "ask a question about an open request, without a vote",
      .text = "A question neither delays nor changes the request. The text can be erased, but "
              "the path of --file stays in the ledger. It needs feature level 5.",
-     .example = "credit-scorer/7 --comment-file=question.txt"},
+     .example = "credit-scorer/7 --comment='Why did recall fall?'"},
     {.name = "answer",
      .type = EVENT_APPROVAL_COMMENTED,
      .filled = "request",
@@ -416,7 +416,7 @@ static const struct workflow rows[] = {
      .summary = "answer a question about an open request",
      .text = "Without --question, it answers the only unanswered question of another person. "
              "'tally pending' shows the questions with their numbers.",
-     .example = "credit-scorer/7 --comment-file=answer.txt"},
+     .example = "credit-scorer/7 --comment='The test set is harder.'"},
     {.name = "reject",
      .type = EVENT_APPROVAL_REJECTED,
      .found = "manifest_root",
@@ -688,7 +688,7 @@ static const struct workflow rows[] = {
      .summary = "change the status of a base model, for example to revoke it",
      .text = "The statuses quarantined and released need feature level 9. 'tally quarantine "
              "base/NAME' and 'tally release base/NAME' record them too.",
-     .example = "tiny-llama-1.1b --status=advisory --advisory=advisory.pdf"},
+     .example = "tiny-llama-1.1b --status=revoked --advisory=advisory.pdf --with=bob"},
     {.name = "dataset quarantine",
      .type = EVENT_DATASET_QUARANTINED,
      .found = "manifest_root",
@@ -704,7 +704,7 @@ static const struct workflow rows[] = {
      .find = find_released,
      .summary = "end the quarantine of a data set",
      .text = RELEASE_TEXT,
-     .example = "loans-2025 --report=review.pdf"},
+     .example = "loans-2025 --report=review.pdf --with=bob"},
     {.name = "dataset withdraw",
      .type = EVENT_DATASET_CONSENT_WITHDRAWN,
      .found = "manifest_root",
@@ -738,7 +738,7 @@ static const struct workflow rows[] = {
      .summary = "end the quarantine of a version's weights, or of a base",
      .text = RELEASE_TEXT "\n\nFor a base, give base/NAME in place of the version. Two people "
                           "must sign its release, whatever the policy allows.",
-     .example = "credit-scorer/7 --report=review.pdf"},
+     .example = "credit-scorer/7 --comment='The alarm was false.' --with=bob"},
     {.name = "deprecate",
      .type = EVENT_VERSION_DEPRECATED,
      .found = "manifest_root",
@@ -771,7 +771,7 @@ static const struct workflow rows[] = {
          "or the warning about a retirement can be overridden as well. If a finding is open "
          "under the same subject, select "
          "the event to override with --event.",
-     .example = "--subject=base/tiny-llama-1.1b --file=reasons.pdf --with=bob"},
+     .example = "base/tiny-llama-1.1b --file=reasons.pdf --with=bob"},
     {.name = "correct",
      .type = EVENT_CORRECTION_RECORDED,
      .found = "field retracts",
@@ -786,8 +786,7 @@ static const struct workflow rows[] = {
              "applied, also for the same content under other names. Existing approvals stay. "
              "Those that the policy would now deny get the warning stricter_policy, and open "
              "votes on the old facts stop counting.",
-     .example =
-         "--subject=dataset/loans-2025 --licence=cc-by-4.0 --file=reasons.pdf --with=bob"},
+     .example = "dataset/loans-2025 --licence=cc-by-4.0 --file=reasons.pdf --with=bob"},
     {.name = "retract",
      .type = EVENT_CORRECTION_RECORDED,
      .found = "field licence kind retracts data_class",
@@ -795,7 +794,7 @@ static const struct workflow rows[] = {
      .find = find_mistake,
      .summary = "take back a registration that was a mistake",
      .text =
-         "--subject is a version, a base or a data set, and --file is the document with "
+         "--subject is a version, a base or a data set, and --comment or --file gives "
          "the reason. The inputs, the licence, the data class and the model that the "
          "registration claimed no longer apply to other subjects with the same content. "
          "The command first names the versions that change. Tally cannot verify that the "
@@ -805,7 +804,7 @@ static const struct workflow rows[] = {
          "and the name cannot be used again. Recorded findings stay, but the same files "
          "can be registered again without a stopped input. The command needs "
          "feature level 7. To retract a result, use 'tally evaluate retract'.",
-     .example = "--subject=model/credit-scorer/version/8 --file=reason.txt --with=bob"},
+     .example = "credit-scorer/8 --comment='It has the wrong base.' --with=bob"},
 
     /* ---- Handle incidents and emergencies ---- */
     {.name = "incident open",

@@ -18,9 +18,11 @@
 #include "base/text/text.h"
 #include "client/documents/documents_client.h"
 #include "client/stops.h"
+#include "client/workflow/notes.h"
 #include "client/workflow/register/register.h"
 #include "command/offboard/offboard.h"
 #include "command/old_observations.h"
+#include "command/only_environment.h"
 #include "command/options.h"
 #include "command/policy/policy_publish.h"
 #include "command/request_wait.h"
@@ -545,12 +547,30 @@ static enum tally_err release_each(struct cli *cli, struct tally_option *option)
     return status;
 }
 
+/* Does the event need an environment that nothing else implies? The parser leaves it to
+ * run_workflow() to demand one. */
+static bool names_environment(const struct workflow *row)
+{
+    return row->type == EVENT_APPROVAL_REQUESTED || row->type == EVENT_ENDPOINT_REGISTERED ||
+           row->type == EVENT_BREAKGLASS_OPENED;
+}
+
+static bool needs_environment(const struct cli *cli, const struct workflow *row)
+{
+    const bool is_by_recipe = row->type == EVENT_STAGE_TRANSITIONED && cli_any(cli, "recipe");
+
+    return !cli_any(cli, "environment", "list") && (names_environment(row) || is_by_recipe);
+}
+
 static enum tally_err run_workflow(struct cli *cli)
 {
     const struct workflow *row = workflow_row((size_t)(cli->command - commands));
     uint64_t index = 0;
 
     if (row->type == EVENT_POLICY_PUBLISHED) TRY(policy_publish_take_name(cli));
+    if (needs_environment(cli, row)) TRY(only_environment_take(cli, (enum tally_err)CLI_USAGE));
+    if (cli_any(cli, "approval") && !cli_any(cli, "environment", "event"))
+        TRY(only_environment_take(cli, TALLY_E_INVALID));
     if (cli_any(cli, "older-than")) return old_observations_run(cli);
     if (cli_any(cli, "list", "conversions") && cli_any(cli, "wait"))
         return cli_usage(cli, "--wait waits for one request, so omit it with a list");
@@ -649,6 +669,30 @@ static struct cli_option option_of(const struct event_type_info *info, size_t n,
     return own;
 }
 
+/* Lets --comment stand for the row's document. Returns the new number of options. */
+static size_t offer_comment(const struct workflow *row, struct cli_option *to, size_t count)
+{
+    static const char *const comment[] = {NOTES_COMMENT, NOTES_COMMENT "-file", NULL};
+    const struct event_field *field = notes_document(row);
+    char name[WORKFLOW_OPTION_SIZE];
+
+    if (field == NULL) return count;
+    (void)workflow_option(field->name, name);
+    if (notes_options(row->type) == NULL)
+        to[count++] = (struct cli_option)OPTION_TEXT(NOTES_COMMENT, "TEXT", "");
+    for (struct cli_option *option = to; option < to + count; option++) {
+        if (text_same(option->name, NOTES_COMMENT))
+            option->text = keep_help_text("a text for the document store; it replaces --%s, "
+                                          "and then its hash has no salt",
+                                          name);
+        if (!text_same(option->name, name) || !option->required) continue;
+        option->required = false;
+        option->unless = comment;
+        option->text = keep_help_text("%s; required without --comment", option->text);
+    }
+    return count;
+}
+
 /* Lists the row's own options, followed by the common ones. */
 static size_t make_options(const struct workflow *row, struct cli_option to[CLI_OPTIONS_MAX])
 {
@@ -659,7 +703,11 @@ static size_t make_options(const struct workflow *row, struct cli_option to[CLI_
     for (; workflow_option_at(row, count, &option); count++) {
         ASSERT(count + COUNT(common) < CLI_OPTIONS_MAX);
         to[count] = option_of(event_type_info(row->type), count, &option);
+        if (!names_environment(row) || !text_same(option.name, "environment")) continue;
+        to[count].required = false;
+        to[count].text = keep_help_text("%s (default: the only one)", to[count].text);
     }
+    count = offer_comment(row, to, count);
     const size_t listed = version_list_options(row->type, to + count);
 
     for (size_t i = 0; listed > 0 && i < count; i++) /* the list has the required values */

@@ -5,6 +5,7 @@
 
 #include "auditor/status/staff.h"
 #include "base/fail.h"
+#include "base/scoped.h"
 #include "base/text/text.h"
 #include "client/job/signer_client.h"
 #include "crypto/keys/job_key.h"
@@ -32,38 +33,61 @@ enum tally_err signers_load_own(const char *path, struct user_key *ret_key,
                 variable != NULL && strstr(variable, path) != NULL ? " or TALLY_KEY" : "");
 }
 
-/* Finds the key with which a principal can sign now. The ledger verifies whose key it is, so
+struct valid_keys {
+    struct bytes *items;
+    uint32_t count;
+};
+
+/* Finds the keys with which a principal can sign now. The ledger verifies whose key it is, so
  * the node's response needs no proof. */
-static enum tally_err find_only_key(struct cluster cluster, const char *subject,
-                                    struct region *region, struct bytes *ret_key,
-                                    struct tally_diag *diag)
+static enum tally_err find_keys(struct cluster cluster, const char *subject,
+                                struct region *region, struct valid_keys *keys,
+                                struct tally_diag *diag)
 {
     struct staff_principal principal;
     struct identity identity;
     struct tally_hash id;
-    uint32_t count = 0;
-    enum tally_err err = staff_read_one(cluster, subject, region, &principal, diag);
 
-    if (err != TALLY_OK) return err;
-    if (principal.kind == 0) return fail(diag, TALLY_E_NOT_FOUND, "it is not registered");
+    TRY(staff_read_one(cluster, subject, region, &principal, diag));
+    if (principal.kind == 0)
+        return fail(diag, TALLY_E_NOT_FOUND,
+                    "it is not registered; 'tally principal list' names those who are");
     if (principal.suspended)
         return fail(diag, TALLY_E_SIGNERS, "it is suspended; name another signer");
-    MAP_EACH (&principal.keys, is_valid)
-        if (*is_valid &&
-            bytes_unhex(map_key(is_valid), 2 * sizeof id.bytes, id.bytes, sizeof id.bytes))
-            count++;
-    if (count == 0)
+    MAP_EACH (&principal.keys, is_valid) {
+        if (!*is_valid ||
+            !bytes_unhex(map_key(is_valid), 2 * sizeof id.bytes, id.bytes, sizeof id.bytes))
+            continue;
+        TRY(identity_read(cluster, &id, region, &identity, diag));
+        if (pubkey_type(identity.public_key) == PUBKEY_UNKNOWN)
+            return fail(diag, TALLY_E_NOT_FOUND, "its key was not found");
+        REGION_APPEND(region, keys->items, keys->count, identity.public_key);
+    }
+    if (keys->count == 0)
         return fail(diag, TALLY_E_SIGNERS, "it has no valid key; name another signer");
-    if (count > 1)
+    if (keys->count > 1) /* an event lists keys, and not people */
         return fail(diag, TALLY_E_INVALID,
                     "it has %u keys; give the line or the FILE.pub of the key that will sign",
-                    count);
-    err = identity_read(cluster, &id, region, &identity, diag);
-    if (err != TALLY_OK) return err;
-    if (pubkey_type(identity.public_key) == PUBKEY_UNKNOWN)
-        return fail(diag, TALLY_E_NOT_FOUND, "its key was not found");
-    *ret_key = identity.public_key;
+                    keys->count);
     return TALLY_OK;
+}
+
+/* Only an Ed25519 key has a form of one line. */
+static void note_choice(struct output *output, const char *option, const char *name,
+                        struct bytes key)
+{
+    char line[PUBLIC_FILE_TEXT_MAX], code[PUBLIC_FILE_CODE_SIZE];
+    struct tally_hash id;
+
+    pubkey_id(key, &id);
+    (void)public_code_of(&id, code);
+    if (pubkey_type(key) != PUBKEY_ED25519 || !keyfile_name_valid(name)) {
+        output_note(output, "for the key %s, give its FILE.pub", code);
+        return;
+    }
+    (void)public_file_format(name, key, line);
+    text_cut_end(line);
+    output_note(output, "for the key %s, give --%s=%s", code, option, line);
 }
 
 static enum tally_err load_principal(struct output *output, struct tally_client *client,
@@ -74,15 +98,20 @@ static enum tally_err load_principal(struct output *output, struct tally_client 
     const bool is_bare = !text_begins(text, "principal/");
     const char *subject = is_bare ? region_printf(region, "principal/%s", text) : text;
     struct tally_diag diag = {""};
-    struct bytes key = {0};
-    const enum tally_err err = find_only_key(cluster_of(client), subject, region, &key, &diag);
+    struct valid_keys keys = {};
+    const enum tally_err err = find_keys(cluster_of(client), subject, region, &keys, &diag);
 
-    if (err == TALLY_OK) pubkey_wrap(key, &signer->public_key);
+    if (err == TALLY_OK)
+        pubkey_wrap(keys.items[0], &signer->public_key);
+    else if (!is_bare)
+        (void)output_failf(output, err, "--%s=%s: %s", option, text, diag.text);
+    else
+        (void)output_failf(output, err, "--%s=%s names no file, so it means principal/%s: %s",
+                           option, text, text, diag.text);
+    for (uint32_t i = 0; keys.count > 1 && i < keys.count; i++)
+        note_choice(output, option, text_last_segment(subject), keys.items[i]);
     region_close(region);
-    if (err == TALLY_OK) return err;
-    if (!is_bare) return output_failf(output, err, "--%s=%s: %s", option, text, diag.text);
-    return output_failf(output, err, "--%s=%s names no file, so it means principal/%s: %s",
-                        option, text, text, diag.text);
+    return err;
 }
 
 /* A file keeps its meaning. A folder cannot be a key, and is often named after a person. */

@@ -119,6 +119,12 @@ static enum tally_err fail_unregistered(const struct workflow_run *run, const ch
             "into a document of your own version, such as its model card, and record that with "
             "'tally attest'",
             base);
+    /* Whoever types base/NAME or dataset/NAME does not mean a model of that name. */
+    if (event_subject_kind(subject, NULL) == SUBJECT_VERSION &&
+        event_subject_kind(find_short_version(subject, base), NULL) != SUBJECT_NONE &&
+        find_subject(run->cluster, base, &found, &(struct tally_diag){""}) == TALLY_E_NOT_FOUND)
+        return context_failf(run->context, TALLY_E_NOT_FOUND,
+                             "%s is not registered in this ledger; check the name", base);
     return context_failf(
         run->context, TALLY_E_NOT_FOUND,
         "%s is not registered in this ledger; check the name, or register it first", subject);
