@@ -243,7 +243,7 @@ endforeach()
 # `tests/run` has these tests, which try every main feature that needs no peer. `--thorough` has all others, and any new one.
 set(main
   # the demo and the guides
-  ci_guide demo gateway_guide guides one_machine path site_layout witness_guide
+  ci_guide conventions demo gateway_guide guides one_machine path site_layout witness_guide
   # consensus, disks and the operation of a cluster
   disk_fault five_voters follower halt health kill9 links local_cluster log_key_change readers recover setup single snapshot
   trust unit watch

@@ -26,6 +26,7 @@
 #include "base/text/leak.h"
 #include "base/text/redact.h"
 #include "base/text/text.h"
+#include "cli/cli_complete.h"
 #include "cli/cli_context.h"
 #include "cli/cli_help.h"
 #include "cli/cli_subject.h"
@@ -43,6 +44,9 @@ enum {
     CODE_VERBOSE,
     CODE_HELP,
     TABLE_ROWS = CODE_HELP + 1, /* including the row that ends the table */
+    /* What the parser returns in place of an exit status. */
+    WANTS_HELP = -1,
+    WANTS_BRIEF_HELP = -2,
 };
 
 /* ---- messages ------------------------------------------------------------------------ */
@@ -211,6 +215,7 @@ struct texts {
     size_t count;
     char *items[WORDS_MAX + 2 * CLI_OPTIONS_MAX];
     char subject[2 * LIMIT_SUBJECT_SIZE]; /* made from the argument MODEL/VERSION */
+    char unknown[OUTPUT_MESSAGE_SIZE];    /* the error about the first unknown option, or "" */
 };
 
 /* Keep a value until the command has run. */
@@ -345,8 +350,7 @@ static int check_variables(struct cli *cli)
     return 0;
 }
 
-/* `form` is the name of an option's value in help, such as "DIR|URL". */
-static bool takes_path(const char *form)
+bool cli_takes_path(const char *form)
 {
     static const char paths[] = "DIR EVENT FILE PEM POLICY PROGRAM RECIPE SOURCE TO WHO YAML";
 
@@ -368,7 +372,7 @@ static int expand_paths(struct cli *cli, struct texts *texts)
         struct tally_diag diag = {""};
         char *path = NULL;
 
-        if (value == NULL || !takes_path(option->argument)) continue;
+        if (value == NULL || !cli_takes_path(option->argument)) continue;
         const enum tally_err err =
             home_expand(value, strchr(option->argument, ',') != NULL, &path, &diag);
 
@@ -405,6 +409,8 @@ static void note_missing(struct cli *cli, const struct cli_option *option)
     else if (option == cli_subject_option(command))
         text_put(&text, "; give the option, or %s as the first argument",
                  cli_subject_placeholder(command, name, sizeof name));
+    else if (option->unless != NULL && text_same(option->unless[0], "comment"))
+        text_put(&text, "; give the option, or the text itself as --comment=TEXT");
     else if (option->unless != NULL && text_same(option->unless[0], "report"))
         text_put(&text, "; give the option, or a result file with --report");
     else
@@ -550,23 +556,30 @@ static int take_arguments(struct cli *cli, poptContext context, struct texts *te
     return status;
 }
 
-static int refuse_option(struct cli *cli, poptContext context, int error)
+/* An unknown option is only noted, because it may belong to the command that the user has
+ * meant. Returns 0, CLI_USAGE or WANTS_BRIEF_HELP. */
+static int refuse_option(struct cli *cli, poptContext context, int error, struct texts *texts)
 {
     const char *word = poptBadOption(context, POPT_BADOPTION_NOALIAS);
-    char why[OUTPUT_MESSAGE_SIZE];
 
     if (error != POPT_ERROR_BADOPT) return usage(cli, "%s: %s", word, poptStrerror(error));
-    return usage(cli, "%s", cli_unknown_option(cli->command, word, why));
+    if (text_same(word, "-h")) return WANTS_BRIEF_HELP;
+    if (texts->unknown[0] == '\0') (void)cli_unknown_option(cli->command, word, texts->unknown);
+    return 0;
 }
 
-/* Returns 0, CLI_USAGE, TALLY_E_NO_MEMORY, or -1 after --help. */
-static int parse(struct cli *cli, poptContext context, struct texts *texts)
+/* Returns 0, CLI_USAGE, WANTS_HELP or WANTS_BRIEF_HELP. */
+static int take_options(struct cli *cli, poptContext context, struct texts *texts)
 {
     int status = 0;
-    int value = 0;
 
-    while (status == 0 && (value = poptGetNextOpt(context)) > 0) {
-        if (value == CODE_HELP) return -1;
+    for (int value; status == 0 && (value = poptGetNextOpt(context)) != -1;) {
+        if (value < 0) {
+            status = refuse_option(cli, context, value, texts);
+            continue;
+        }
+        if (value == CODE_HELP)
+            return texts->unknown[0] == '\0' ? WANTS_HELP : usage(cli, "%s", texts->unknown);
         if (value == CODE_VERBOSE) {
             cli->output->verbose = true;
             continue;
@@ -582,20 +595,47 @@ static int parse(struct cli *cli, poptContext context, struct texts *texts)
         if (text != NULL) (void)keep_text(texts, cli->command->options[position].type, text);
         status = take_option(cli, position, text);
     }
-    if (status == 0 && value < -1) status = refuse_option(cli, context, value);
-    if (status == 0 && cli->command->takes_program && cli->program_count == 0)
-        return usage(cli, "no command was given; end the line with -- COMMAND...");
-    if (status == 0) status = take_arguments(cli, context, texts);
-    if (status == 0) status = (int)cli_context_select(cli);
+    return status;
+}
+
+/* Fills absent options from the variables and the context, after which a node can be asked.
+ * Returns 0, CLI_USAGE or an error. */
+static int take_settings(struct cli *cli, struct texts *texts)
+{
+    int status = (int)cli_context_select(cli);
+
     if (status != 0) return status;
     if (take_variables(cli, texts) != TALLY_OK) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     choose_server(cli);
     if (take_address_of_trust(cli, texts) != TALLY_OK)
         return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    status = check_variables(cli);
+    if (status == 0) status = expand_paths(cli, texts);
+    if (status != 0) return status;
+    if (sign_init() != TALLY_OK) return cli_fail(cli, TALLY_E_IO, NULL);
+    cli_find_keys(cli);
+    cli_context_take_key(cli);
+    return 0;
+}
+
+/* `words` are those that popt reads. Returns 0, the exit status of a failure, WANTS_HELP or
+ * WANTS_BRIEF_HELP. */
+static int parse(struct cli *cli, poptContext context, int count, const char *const *words,
+                 struct texts *texts)
+{
+    int status = take_options(cli, context, texts);
+
+    if (status == 0) status = take_settings(cli, texts);
+    if (status == 0) status = cli_redirect(cli, count, words, TALLY_OK);
+    if (status != 0) return status;
+    if (texts->unknown[0] != '\0') return usage(cli, "%s", texts->unknown);
+    if (cli->command->takes_program && cli->program_count == 0)
+        return usage(cli, "no command was given; end the line with -- COMMAND...");
+    status = take_arguments(cli, context, texts);
+    if (status != 0) return status;
     if (cli->command->needs_nodes && server_is_address(cli_text_if_any(cli, "cluster")))
         return usage(cli, "this command " SERVER_NEEDS_NODES);
-    if (check_variables(cli) != 0 || check_complete(cli) != 0) return CLI_USAGE;
-    return expand_paths(cli, texts);
+    return check_complete(cli);
 }
 
 /* Returns the number of words before another program's command line. `command` may be NULL. */
@@ -649,7 +689,7 @@ static const char *documents_address(const struct cli *cli)
 
 /* Runs the command with its arena, and with cli->context.documents set from its options. If the
  * command succeeds although it could not use the store's server, a warning gives the cause. */
-static enum tally_err run_parsed(struct cli *cli)
+static enum tally_err run_parsed(struct cli *cli, int count, const char *const *words)
 {
     struct documents_client client = {.trust_file = cli_text_if_any(cli, "trust"),
                                       .ca_file = cli_text_if_any(cli, "ca"),
@@ -660,18 +700,15 @@ static enum tally_err run_parsed(struct cli *cli)
                                               : 0};
     struct tally_diag diag = {""};
 
-    if (sign_init() != TALLY_OK) return cli_fail(cli, TALLY_E_IO, NULL);
     if (arena_open(cli->command->arena_size_max, &cli->arena) != TALLY_OK)
         return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    cli->region = region_open();
-    cli_find_keys(cli);
-    cli_context_take_key(cli);
     /* Root keys are not enrolled, so the server does not know them. */
     if (!cli_any(cli, "as-root")) client.key_file = cli_text_if_any(cli, "key");
     cli->context.documents = &client;
     cli->kept = json_array();
     const enum tally_err err = cli->command->run(cli);
     cli_hint(cli, err);
+    if (err != TALLY_OK) (void)cli_redirect(cli, count, words, err);
     if (err == TALLY_OK && !client.warned &&
         documents_client_failure(&client, &diag) != TALLY_OK)
         cli_note(cli, "warning: documents and names are left out: %s", diag.text);
@@ -680,7 +717,6 @@ static enum tally_err run_parsed(struct cli *cli)
     if (cli->cluster.client != NULL) cli->cluster.calls->close(cli->cluster.client);
     keyfile_user_wipe(&cli->key);
     json_decref(cli->kept);
-    region_close(cli->region);
     arena_close(cli->arena);
     return err;
 }
@@ -711,14 +747,15 @@ static int run_command(const struct cli_command *command, int all_count,
     poptContext context = poptGetContext(NULL, argc + 1, words, table, 0);
     if (context == NULL) return cli_fail(&cli, TALLY_E_NO_MEMORY, NULL);
 
-    int status = parse(&cli, context, &texts);
-    if (status == -1) {
-        cli_help_command(command, out);
+    cli.region = region_open();
+    int status = parse(&cli, context, argc, argv, &texts);
+    if (status == WANTS_HELP || status == WANTS_BRIEF_HELP) {
+        (status == WANTS_HELP ? cli_help_command : cli_help_brief)(command, out);
         status = 0;
     } else if (status == 0) {
         cli_begin(&cli);
         cli_expiry_warn(&cli);
-        status = (int)run_parsed(&cli);
+        status = (int)run_parsed(&cli, argc, argv);
         if (status == 0 || status == OUTPUT_DONE) status = cli.program_status;
     }
     for (size_t i = 0; i < texts.count; i++) free(texts.items[i]);
@@ -726,6 +763,7 @@ static int run_command(const struct cli_command *command, int all_count,
     /* The last write can succeed even though an earlier one failed. */
     if ((fflush(out) != 0 || ferror(out) != 0) && status == 0)
         status = (int)cli_failf(&cli, TALLY_E_IO, "cannot write to standard output");
+    region_close(cli.region);
     return status;
 }
 
@@ -753,6 +791,10 @@ int cli_main(int argc, const char *const *argv, FILE *out, FILE *err)
         cli_help_all(false, err);
         return CLI_USAGE;
     }
+    if (text_same(argv[1], CLI_COMPLETE)) {
+        cli_complete(argc - 2, argv + 2, out);
+        return 0;
+    }
     const struct cli_command *command = cli_find(argc - 1, argv + 1, &words);
     const int secret = redact_find_word(own_words(command, argc, argv), argv);
     char *comment = secret > 0 && command != NULL && command->is_stop && argc <= WORDS_MAX
@@ -770,7 +812,7 @@ int cli_main(int argc, const char *const *argv, FILE *out, FILE *err)
     if (secret >= 0)
         return usage(&unknown, "argument %d contains the text of a secret key; %s", secret,
                      REDACT_REMEDY);
-    if (strcmp(argv[1], "--help") == 0) {
+    if (text_same(argv[1], "--help") || text_same(argv[1], "-h")) {
         cli_help_all(false, out);
         return 0;
     }
@@ -778,6 +820,9 @@ int cli_main(int argc, const char *const *argv, FILE *out, FILE *err)
         return cli_main(2, (const char *[]){"tally", "version"}, out, err);
     if (command == NULL && argc == 3 && strcmp(argv[2], "--help") == 0 &&
         cli_help_group(argv[1], out))
+        return 0;
+    if (command == NULL && argc == 3 && text_same(argv[2], "-h") &&
+        cli_help_group_brief(argv[1], out))
         return 0;
     if (command == NULL)
         return usage(&unknown, "%s", cli_unknown(argv[1], argc > 2 ? argv[2] : NULL, why));

@@ -12,26 +12,27 @@
 #include "base/assert.h"
 #include "base/text/text.h"
 #include "cli/cli_subject.h"
-#include "output/likeness.h"
 
 /* ---- sections -------------------------------------------------------------------------- */
 
 static const struct cli_section sections[] = {
     {NULL, "Try Tally", "sandbox start, sandbox stop"},
     {NULL, "Everyday commands",
-     "import, register, list, show, evaluate, request, pending, approve, promote, check, exec, "
-     "quarantine, revoke, status, verify, get, log, console"},
-    {"models", "Register models and their inputs",
+     "register, evaluate, request, pending, approve, promote, check, exec, status, revoke, "
+     "log, verify, audit"},
+    {"models", "List, show, import and register models and inputs",
+     "list, show, import, "
      "model create, model update, model archive, base register, dataset register, "
      "code register, adapter show, adapter root, change request, run start, run complete, "
      "run fail"},
     {"review", "Review versions and their evidence",
-     "diff, evaluate retract, assess, attest, annotate, ask, answer, reject, withdraw"},
+     "diff, console, evaluate retract, assess, attest, annotate, ask, answer, reject, "
+     "withdraw"},
     {"deployment", "Deploy and monitor",
      "environment register, endpoint register, deploy start, deploy activate, deploy fail, "
      "deploy rollback, deploy retire, alias set, alias remove, observe, monitor, anchor"},
-    {"blocking", "Block or retire models and data",
-     "release, deprecate, retire, base status, dataset quarantine, "
+    {"blocking", "Quarantine, retire, or take back a wrong registration",
+     "quarantine, release, deprecate, retire, base status, dataset quarantine, "
      "dataset release, dataset withdraw, override, correct, retract"},
     {"incidents", "Handle incidents and emergencies",
      "incident open, incident update, incident close, breakglass open, breakglass close, "
@@ -40,22 +41,22 @@ static const struct cli_section sections[] = {
      "documents get, documents check, documents add, documents upload, documents restore, "
      "documents purge, retention set, hold place, hold release, erase request, erase execute"},
     {"auditing", "Audit the log, and open it to auditors",
-     "audit, export, export record, prove, trust update, console link, tiles, witness init, "
+     "export, export record, prove, trust update, console link, tiles, witness init, "
      "witness run, witness status, witness accept"},
-    {"reports", "Write reports",
+    {"reports", "Report on past approvals, changes, access and more",
      "report inventory, report pack, report bundle, report mlbom, report live, "
      "report approvals, report changes, "
      "report denied, report derived, report overdue, report access, report breakglass, "
      "report compromised, report compute, report exports, report times, "
      "report statement"},
-    {"people", "Manage people, keys and roles",
+    {"people", "Add and remove people, services, keys and roles",
      "invite, join, context, keygen, key passphrase, principal onboard, "
      "principal register, principal update, principal name, "
      "principal suspend, principal reinstate, principal offboard, "
      "organisation register, key invite, key show, "
      "key enrol, key rotate, key revoke, role grant, role revoke, delegation grant, "
      "delegation revoke, delegation list, signer add, root rotate"},
-    {"policies", "Write policies and approval recipes",
+    {"policies", "Change the policy and its thresholds, and write recipes",
      "policy export, policy check, policy test, policy explain, policy compile, "
      "policy publish, "
      "recipe propose, recipe show, recipe list, recipe approve, recipe withdraw"},
@@ -69,13 +70,21 @@ static const struct cli_section sections[] = {
      "cluster status, cluster watch, cluster add, cluster promote, cluster remove, "
      "cluster move, cluster transfer, cluster upgrade, snapshot save, snapshot status, "
      "snapshot drill, snapshot restore, cluster recover, cluster acknowledge, bench"},
-    {"other", "Work with raw events, and get help",
-     "append, sign, outbox, events, events describe, schema, help, man, version"},
+    {"other", "Sign or read events, and get help or shell completion",
+     "append, sign, outbox, get, events, events describe, schema, help, completion, man, "
+     "version"},
 };
 
 const struct cli_section *cli_section_at(size_t n)
 {
     return n < COUNT(sections) ? &sections[n] : NULL;
+}
+
+const struct cli_section *cli_section_named(const char *topic)
+{
+    for (size_t n = 0; n < COUNT(sections); n++)
+        if (text_same(sections[n].topic, topic)) return &sections[n];
+    return NULL;
 }
 
 const struct cli_command *cli_section_command(const struct cli_section *section, size_t n)
@@ -107,14 +116,24 @@ static const char common_introduction[] =
     "or "
     "a variable gives an address or a trust file. --context=NAME or $TALLY_CONTEXT selects "
     "another context, an absolute folder, or none. See 'tally help context'.\n\n"
-    "Every command takes --verbose, which adds details to its result, such as the event's hash "
-    "and the receipt's file. Warnings and effects are printed without it.\n\n"
+    "Every command takes --verbose; warnings and effects are printed without it. At a "
+    "terminal, yes, no and warnings have colour, unless $NO_COLOR is set or $TERM is dumb.\n\n"
     "A first argument MODEL/VERSION replaces --version or --subject, and in 'tally register' "
     "also --model. The only argument of check and exec, and each one of verify, is always a "
     "path, so that a missing directory is never taken for a version.\n\n"
     "A DURATION consists of whole numbers with the units d, h, m, s and ms, largest first, "
     "such as 30s or 1h30m. For --timeout, for the --duration of 'tally bench' and for the "
     "--threshold of 'tally report times', a number without a unit means seconds.";
+
+const struct cli_option cli_verbose_option = OPTION_FLAG(
+    "verbose", "add details to the result, such as the event's hash and the receipt's file");
+
+const struct cli_option *cli_option_named(const struct cli_command *command, const char *name)
+{
+    for (size_t i = 0; i < command->options_count; i++)
+        if (text_same(command->options[i].name, name)) return &command->options[i];
+    return NULL;
+}
 
 static bool same_option(const struct cli_option *a, const struct cli_option *b)
 {
@@ -129,8 +148,8 @@ bool cli_is_common(const struct cli_option *option)
     return false;
 }
 
-/* List the common options that a command accepts, as in "--key (required), --json". The text is
- * empty if there are none. With `variables`, it names those that replace a required option.
+/* List the common options that a command accepts, as in "--key (required), --json".
+ * With `variables`, it names those that replace a required option.
  * Returns `to`. */
 static const char *common_names(const struct cli_command *command, bool variables,
                                 char to[NAMES_SIZE])
@@ -149,6 +168,8 @@ static const char *common_names(const struct cli_command *command, bool variable
             else if (option->required)
                 text_put(&text, " (required)");
         }
+    if (cli_option_named(command, cli_verbose_option.name) == NULL)
+        text_put(&text, "%s--%s", text.at == 0 ? "" : ", ", cli_verbose_option.name);
     return to;
 }
 
@@ -229,124 +250,26 @@ void cli_help_all(bool all, FILE *out)
     if (!all) (void)fputs("More commands, which 'tally help GROUP' lists:\n", out);
     for (; n < COUNT(sections); n++)
         summary_line(sections[n].topic, sections[n].title, SHORT_COLUMN, out);
-    (void)fprintf(out,
-                  "%s'tally help COMMAND' describes one command, and 'tally help --all' lists "
-                  "them all.\n'tally help TOPIC' explains options, variables, exit-codes or "
-                  "rules.\n",
-                  all ? "" : "\n");
+    (void)fprintf(
+        out,
+        "%s'tally COMMAND -h' shows an example, --help says more, and 'tally help "
+        "--all' lists all.\n'tally help TOPIC' explains options, variables, exit-codes or "
+        "rules.\n",
+        all ? "" : "\n");
 }
 
 bool cli_help_group(const char *word, FILE *out)
 {
     const struct cli_command *command = NULL;
 
-    for (size_t n = 0; n < COUNT(sections); n++) {
-        if (!text_same(sections[n].topic, word)) continue;
-        list_section(&sections[n], SUMMARY_COLUMN, out);
+    if (cli_section_named(word) != NULL) {
+        list_section(cli_section_named(word), SUMMARY_COLUMN, out);
         return true;
     }
     for (size_t n = 0; (command = cli_command_at(n)) != NULL; n++)
         if (in_group(command, word))
             summary_line(command->name, command->summary, SUMMARY_COLUMN, out);
     return cli_is_group(word);
-}
-
-/* ---- suggestions ------------------------------------------------------------------------- */
-
-enum { SUGGESTIONS_MAX = 3, UNLIKE = 3 /* edits */ };
-
-/* The words that other programs use for a command. */
-static const struct {
-    const char *command, *words;
-} synonyms[] = {
-    {"list", "ls dir"},
-    {"show", "info inspect view cat"},
-    {"log", "history"},
-    {"register", "push commit"},
-    {"retire", "rm delete"},
-    {"retract", "rm delete undo"},
-    {"approve", "vote"},
-    {"evaluate", "eval"},
-    {"override", "set"},
-    {"key show", "who me id login"},
-    {"environment register", "env"},
-};
-
-/* Count the edits from `typed` to a command's name or its first word. The second word must
- * match exactly, and a word of the summary is a last resort. */
-static size_t edits(const struct cli_command *command, const char *typed)
-{
-    char first[CLI_SYNTAX_SIZE];
-    const size_t size = strcspn(command->name, " ");
-    size_t least = text_distance(typed, command->name, UNLIKE);
-
-    for (size_t i = 0; i < COUNT(synonyms); i++)
-        if (text_same(synonyms[i].command, command->name) &&
-            text_word_in(synonyms[i].words, typed, strlen(typed)))
-            return 0;
-    (void)snprintf(first, sizeof first, "%.*s", (int)size, command->name);
-    least = text_distance(typed, first, least);
-    if (command->name[size] == ' ' && text_same(typed, command->name + size + 1)) return 0;
-    if (least < UNLIKE && 2 * least <= strlen(typed)) return least;
-    return text_word_in(command->summary, typed, strlen(typed)) ? UNLIKE - 1 : UNLIKE;
-}
-
-const char *cli_unknown(const char *first, const char *second, char to[OUTPUT_MESSAGE_SIZE])
-{
-    const bool group = cli_is_group(first), both = group && second != NULL;
-    const struct cli_command *command = NULL;
-    struct text text = text_begin(to, OUTPUT_MESSAGE_SIZE);
-    char typed[CLI_SENTENCE_SIZE];
-    size_t found = 0;
-
-    (void)snprintf(typed, sizeof typed, "%s%s%s", first, both ? " " : "", both ? second : "");
-    text_put(&text, "'%s' is not a command", typed);
-    if (group)
-        text_put(&text, "; 'tally help %s' lists the commands that start with '%s'", first,
-                 first);
-    for (size_t wanted = 0; wanted < UNLIKE && found == 0 && group == both; wanted++)
-        for (size_t i = 0; i < COUNT(sections); i++)
-            for (size_t n = 0; (command = cli_section_command(&sections[i], n)) != NULL; n++)
-                if (edits(command, typed) == wanted && found++ < SUGGESTIONS_MAX)
-                    text_put(&text, "%s 'tally %s'", found == 1 ? "; did you mean" : " or",
-                             command->name);
-    text_put(&text, "%s", found > 0 ? "?" : "");
-    return to;
-}
-
-/* Return the option for a server's TLS file that `typed` stands for, or NULL. Such words look
- * more like --cert and --cert-key, which a server has too, but for its reader certificate. */
-static const char *tls_option_meant(const struct cli_command *command, const char *typed)
-{
-    const char *meant = NULL;
-
-    if (text_same(typed, "certificate")) meant = "tls-cert";
-    if (text_same(typed, "certificate-key") || text_same(typed, "key")) meant = "tls-key";
-    for (size_t i = 0; meant != NULL && i < command->options_count; i++)
-        if (text_same(command->options[i].name, meant)) return meant;
-    return NULL;
-}
-
-const char *cli_unknown_option(const struct cli_command *command, const char *word,
-                               char to[OUTPUT_MESSAGE_SIZE])
-{
-    const char *name = word + strspn(word, "-");
-    char typed[CLI_SYNTAX_SIZE];
-    struct text text = text_begin(to, OUTPUT_MESSAGE_SIZE);
-
-    (void)snprintf(typed, sizeof typed, "%.*s", (int)strcspn(name, "="), name);
-    struct likeness likeness = {.typed = typed};
-
-    for (size_t i = 0; i < command->options_count; i++)
-        likeness_offer(&likeness, command->options[i].name);
-    likeness_offer(&likeness, "help");
-    /* An option that exists was written with one dash. */
-    const char *meant = likeness.exists ? typed : tls_option_meant(command, typed);
-
-    if (meant == NULL) meant = likeness.nearest;
-    text_put(&text, "%s: no such option", word);
-    if (meant[0] != '\0') text_put(&text, "; did you mean --%s?", meant);
-    return to;
 }
 
 /* ---- one command ------------------------------------------------------------------------- */
@@ -380,8 +303,9 @@ static const char *option_syntax(const struct cli_option *option, char to[CLI_SY
     return to;
 }
 
-/* Print a command's usage line, with only those common options that must be typed. */
-static void print_usage(const struct cli_command *command, FILE *out)
+/* Print a command's usage line, with only those common options that must be typed. If it
+ * `is_brief`, the command's own options also appear only if they must be typed. */
+static void print_usage(const struct cli_command *command, bool is_brief, FILE *out)
 {
     char line[1024];
     struct text usage = text_begin(line, sizeof line);
@@ -404,12 +328,16 @@ static void print_usage(const struct cli_command *command, FILE *out)
         if (cli_subject_follows_version(command) && option == cli_subject_option(command))
             continue;
         if (leads && (option == version || text_same(option->argument, "M"))) continue;
-        if (cli_is_common(option) && (!option->required || option->variable != NULL))
+        if ((is_brief || cli_is_common(option)) &&
+            (!option->required || option->variable != NULL))
             omitted = true;
         else
             text_put(&usage, option->required ? " %s" : " [%s]", option_syntax(option, text));
     }
-    text_put(&usage, "%s %s", omitted ? " [common-options]" : "",
+    text_put(&usage, "%s %s",
+             is_brief  ? " [options]"
+             : omitted ? " [common-options]"
+                       : "",
              command->arguments == NULL ? "" : command->arguments);
     (void)fputs("usage: ", out);
     cli_wrap(out, line, 7, 7);
@@ -431,10 +359,10 @@ void cli_help_common(FILE *out)
     cli_wrap(out, common_introduction, 0, 0);
     (void)fputs("\nCommon options:\n", out);
     for (size_t n = 0; cli_common_at(n) != NULL; n++) option_lines(cli_common_at(n), out);
+    option_lines(&cli_verbose_option, out);
 }
 
-/* Describe the command's own options, and name the common ones. The bash completion reads both
- * lists. */
+/* Describe the command's own options, and name the common ones. */
 static void help_options(const struct cli_command *command, FILE *out)
 {
     size_t own = 0;
@@ -460,11 +388,69 @@ static void help_exits(const struct cli_command *command, bool above, FILE *out)
     }
 }
 
+static void help_subcommands(const struct cli_command *command, FILE *out)
+{
+    if (!cli_is_group(command->name)) return;
+    (void)fputs("\nSubcommands:\n", out);
+    (void)cli_help_group(command->name, out);
+}
+
+/* Print the first example that runs the command itself. Earlier ones may prepare for it. */
+static void help_example(const struct cli_command *command, FILE *out)
+{
+    char call[CLI_SYNTAX_SIZE];
+
+    (void)snprintf(call, sizeof call, "tally %s", command->name);
+    const char *line = strstr(command->examples, call);
+
+    if (line == NULL) line = command->examples;
+    while (line > command->examples && line[-1] != '\n') line--;
+    (void)fprintf(out, "\nExample:\n  %.*s\n", (int)strcspn(line, "\n"), line);
+}
+
+void cli_help_brief(const struct cli_command *command, FILE *out)
+{
+    char summary[CLI_SENTENCE_SIZE];
+
+    print_usage(command, true, out);
+    (void)fputc('\n', out);
+    cli_wrap(out, summary_sentence(command, summary), 0, 0);
+    help_example(command, out);
+    help_options(command, out);
+    help_subcommands(command, out);
+    (void)fprintf(out, "\n'tally %s --help' has the full description.\n", command->name);
+}
+
+/* Return the first command that the help lists of those that start with `word`, or NULL. */
+static const struct cli_command *first_in_group(const char *word)
+{
+    const struct cli_command *command = NULL;
+
+    for (size_t i = 0; i < COUNT(sections); i++)
+        for (size_t n = 0; (command = cli_section_command(&sections[i], n)) != NULL; n++)
+            if (in_group(command, word)) return command;
+    return NULL;
+}
+
+bool cli_help_group_brief(const char *word, FILE *out)
+{
+    const struct cli_section *section = cli_section_named(word);
+    const struct cli_command *first =
+        section != NULL ? cli_section_command(section, 0) : first_in_group(word);
+
+    if (first == NULL) return false;
+    (void)fprintf(out, "usage: tally %s%sCOMMAND [options] [ARGUMENT ...]\n",
+                  section != NULL ? "" : word, section != NULL ? "" : " ");
+    help_example(first, out);
+    (void)fputs(section != NULL ? "\n" : "\nCommands:\n", out);
+    return cli_help_group(word, out);
+}
+
 void cli_help_command(const struct cli_command *command, FILE *out)
 {
     char summary[CLI_SENTENCE_SIZE];
 
-    print_usage(command, out);
+    print_usage(command, false, out);
     (void)fputc('\n', out);
     cli_wrap(out, summary_sentence(command, summary), 0, 0);
     (void)fputs("\nExamples:\n", out);
@@ -477,10 +463,7 @@ void cli_help_command(const struct cli_command *command, FILE *out)
     (void)fputc('\n', out);
     cli_wrap(out, command->description, 0, 0);
     help_options(command, out);
-    if (cli_is_group(command->name)) {
-        (void)fputs("\nSubcommands:\n", out);
-        (void)cli_help_group(command->name, out);
-    }
+    help_subcommands(command, out);
     (void)fputs("\nExit status:\n    0  success\n", out);
     help_exits(command, false, out);
     (void)fprintf(out, "  %3d  the command line is invalid\n", CLI_USAGE);
@@ -555,6 +538,7 @@ void cli_help_man(FILE *out)
                 out);
     roff(out, ".SH COMMON OPTIONS\n", common_introduction, "\n");
     for (size_t n = 0; cli_common_at(n) != NULL; n++) man_option(cli_common_at(n), false, out);
+    man_option(&cli_verbose_option, false, out);
     for (size_t n = 0; n < COUNT(sections); n++) man_section(&sections[n], out);
     (void)fputs(".SH EXIT STATUS\nThe status is 64 if the command line is invalid. Otherwise "
                 "it is one of these:\n",
@@ -784,7 +768,7 @@ static void print_command(FILE *out, const struct cli_command *command)
     (void)fprintf(out, "### tally %s\n\n", command->name);
     print_paragraphs(out, summary_sentence(command, summary));
     (void)fputs("```text\n", out);
-    print_usage(command, out);
+    print_usage(command, false, out);
     (void)fputs("```\n\n", out);
     (void)fprintf(out, "```sh\n%s\n```\n\n", command->examples);
     print_description(out, command);
@@ -869,6 +853,7 @@ void cli_markdown(const char *variables, FILE *out)
     (void)fputs(options_head, out);
     for (size_t n = 0; cli_common_at(n) != NULL; n++)
         print_option(out, cli_common_at(n), false);
+    print_option(out, &cli_verbose_option, false);
     (void)fputc('\n', out);
     (void)fprintf(out, "## Variables\n\n```text\n%s```\n\n", variables);
     for (size_t n = 0; n < COUNT(sections); n++) print_section(out, &sections[n]);

@@ -23,7 +23,7 @@ from runner.http_api import DESCRIPTION, Client
 from support import SOURCE, check, run, until
 
 # Commands that read and are not in the table. The last four are presets, whose parts `tally serve` runs here.
-SERVERS = "serve, witness run, cluster watch, help, man, console, gateway, tiles, notify"
+SERVERS = "serve, witness run, cluster watch, help, completion, man, console, gateway, tiles, notify"
 # Commands that take no permission away: they give one, record a fact, or work only on local files.
 # `cluster remove` needs more nodes, and is in test_members.py. `sign` and `outbox` pass on any event.
 OTHER_COMMANDS = """

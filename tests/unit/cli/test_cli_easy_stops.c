@@ -373,9 +373,11 @@ START_TEST(a_waiting_retirement_says_that_it_leaves_the_conversions)
 }
 END_TEST
 
-START_TEST(the_front_page_of_the_help_lists_the_quarantine)
+START_TEST(the_front_page_of_the_help_leads_to_the_quarantine)
 {
     ck_assert_int_eq(cli_run("help"), 0);
+    cli_must_print("  blocking       Quarantine");
+    ck_assert_int_eq(cli_run("help blocking"), 0);
     cli_must_print("  quarantine ");
 }
 END_TEST
@@ -403,7 +405,7 @@ int main(void)
     tcase_add_loop_test(all, a_declaration_without_its_second_signer_names_the_suspension, 0,
                         2);
     tcase_add_test(all, the_weights_of_a_retired_version_are_quarantined_too);
-    tcase_add_test(all, the_front_page_of_the_help_lists_the_quarantine);
+    tcase_add_test(all, the_front_page_of_the_help_leads_to_the_quarantine);
     tcase_add_loop_test(all, a_repeated_declaration_completes_the_signed_event, 0, 2);
     suite_add_tcase(suite, all);
     tcase_add_test(quiet, a_compromise_may_begin_after_the_last_record);

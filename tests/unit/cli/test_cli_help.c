@@ -94,6 +94,65 @@ START_TEST(suggestions)
 }
 END_TEST
 
+START_TEST(a_natural_guess_gets_the_command)
+{
+    static const char *const guesses[][2] = {{"user add bob", "principal onboard"},
+                                             {"add user", "principal onboard"},
+                                             {"service add", "principal onboard"},
+                                             {"principal add", "principal onboard"},
+                                             {"user remove bob", "principal offboard"},
+                                             {"dataset add", "dataset register"},
+                                             {"env create", "environment register"},
+                                             {"delegations", "delegation list"},
+                                             {"models", "list"},
+                                             {"approvals", "report approvals"},
+                                             {"undo", "retract"},
+                                             {"expiring", "pending"}};
+
+    for (size_t i = 0; i < COUNT(guesses); i++) {
+        ck_assert_int_eq(cli_run("%s", guesses[i][0]), CLI_USAGE);
+        ck_assert_msg(find(cli_run_err, "mean 'tally %s'", guesses[i][1]), "%s", cli_run_err);
+    }
+}
+END_TEST
+
+static void must_have_one_example(const char *name)
+{
+    const char *example = find(cli_run_out, "\nExample:\n  ");
+
+    ck_assert_msg(example != NULL && find(cli_run_out, "usage: tally ") == cli_run_out, "%s",
+                  name);
+    ck_assert_ptr_eq(strchr(example + strlen("\nExample:\n"), '\n'), find(example, "\n\n"));
+    const char *call = find(example, "tally %s", name);
+
+    ck_assert_msg(call != NULL && call < find(example, "\n\n"), "%s", name);
+}
+
+START_TEST(the_brief_help_has_the_usage_one_example_and_the_options)
+{
+    const struct cli_command *command = NULL;
+    char group[CLI_SYNTAX_SIZE];
+
+    for (size_t n = 0; (command = cli_command_at(n)) != NULL; n++) {
+        ck_assert_int_eq(cli_run("%s -h", command->name), 0);
+        must_have_one_example(command->name);
+        ck_assert_ptr_nonnull(find(cli_run_out, "--verbose"));
+        ck_assert_ptr_null(find(cli_run_out, "Exit status:"));
+        for (size_t i = 0; i < command->options_count; i++)
+            ck_assert_ptr_nonnull(find(cli_run_out, "--%s", command->options[i].name));
+        (void)snprintf(group, sizeof group, "%.*s", (int)strcspn(command->name, " "),
+                       command->name);
+        ck_assert_int_eq(cli_run("%s -h", group), 0);
+        ck_assert_msg(find(cli_run_out, " %s", command->name), "%s", command->name);
+    }
+    ck_assert_int_eq(cli_run("people -h"), 0);
+    must_have_one_example("");
+    ck_assert_int_eq(cli_run("-h"), 0);
+    ck_assert_int_eq(cli_run("revoke m/1 --cause=safety -h"), 0);
+    must_have_one_example("revoke");
+}
+END_TEST
+
 START_TEST(topics)
 {
     const struct cli_command *command = NULL;
@@ -108,7 +167,6 @@ START_TEST(topics)
 }
 END_TEST
 
-/* The bash completion reads the names from these lines. */
 START_TEST(all_summaries)
 {
     const struct cli_command *command = NULL;
@@ -281,6 +339,8 @@ int main(void)
     tcase_add_test(all, overview);
     tcase_add_test(all, a_group_names_its_commands_and_examples_come_first);
     tcase_add_test(all, suggestions);
+    tcase_add_test(all, a_natural_guess_gets_the_command);
+    tcase_add_test(all, the_brief_help_has_the_usage_one_example_and_the_options);
     tcase_add_test(all, topics);
     tcase_add_test(all, all_summaries);
     tcase_add_test(all, markdown_is_complete);

@@ -48,7 +48,7 @@ static void check_options(const char *page, const struct cli_command *command, c
 
     for (char *word = strtok_r(text, " ", &rest); word != NULL;
          word = strtok_r(NULL, " ", &rest)) {
-        bool found = strcmp(word, "--help") == 0;
+        bool found = strcmp(word, "--help") == 0 || strcmp(word, "--verbose") == 0;
 
         if (strncmp(word, "--", 2) != 0) continue;
         word[strcspn(word, "=")] = '\0';

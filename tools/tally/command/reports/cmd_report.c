@@ -513,7 +513,7 @@ static const struct cli_exit exits[] = {
         CLI_OPTIONS(table),                                                                    \
         .summary = (line),                                                                     \
         .description = text PASS,                                                              \
-        .examples = "tally report " word " --from-log=acme-log --trust=acme.trust" example,    \
+        .examples = "tally report " word example,                                              \
         CLI_EXITS(exits),                                                                      \
         .run = run,                                                                            \
     }
@@ -534,7 +534,7 @@ REPORT(command_report_approvals, "approvals", events_options,
        "author. 'exceptions' marks emergencies, overrides, compromised keys, and service while "
        "a check said no. Service without an approval, actions under an emergency and overrides "
        "also have rows of their own." INTERVAL,
-       " --from=2026-01-01 --to=2026-04-01 --environment=production --csv");
+       " --from=-30d --environment=production");
 REPORT(command_report_denied, "denied", events_options,
        "list every denied event and the rules that denied it",
        "Lists the events that authenticated principals submitted and the rules denied. A large "
@@ -598,7 +598,7 @@ const struct cli_command command_report_statement = {
         "audit fails, it writes nothing and exits with the audit's status. It needs your own "
         "trust file, and refuses one inside the export. If the log ends before the period "
         "does, the heading says that the rest is not covered." INTERVAL,
-    .examples = "tally report statement --from-log=acme-log --trust=acme.trust "
+    .examples = "tally report statement "
                 "--from=2026-01-01 --to=2026-04-01 --out=first-quarter",
     CLI_EXITS(exits),
     .run = run,

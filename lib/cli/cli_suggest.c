@@ -1,0 +1,195 @@
+/* The part of cli_help.h that names the command or the option which a user may have meant.
+ *
+ * The words of other programs only lead to a suggestion. None of them runs a command. */
+#include <string.h>
+
+#include "base/text/text.h"
+#include "cli/cli_help.h"
+#include "output/likeness.h"
+
+enum { SUGGESTIONS_MAX = 3, UNLIKE = 3 /* edits */ };
+
+/* ---- a noun and a verb, such as "user add" ----------------------------------------------- */
+
+struct meaning {
+    const char *words;
+    const char *meant; /* our own words, of which the first that gives a command counts */
+};
+
+static const struct meaning nouns[] = {
+    {"user person people service account admin bot team", "principal"},
+    {"env", "environment"},
+    {"data", "dataset"},
+    {"node member", "cluster"},
+    {"permission", "role"},
+    {"threshold rule", "policy"},
+    {"approval", "report approvals"},
+};
+static const struct meaning verbs[] = {
+    {"add create new register", "onboard,register,create,open,grant,place,enrol,add"},
+    {"remove rm delete", "offboard,archive,revoke,remove"},
+    {"disable block", "suspend,quarantine"},
+    {"enable unblock", "reinstate,release"},
+    {"edit change set", "update,export"},
+    {"list ls show get", "list,export,status"},
+};
+
+static const char *meant_by(const struct meaning *table, size_t count, const char *word,
+                            size_t size)
+{
+    for (size_t i = 0; i < count; i++)
+        if (text_word_in(table[i].words, word, size)) return table[i].meant;
+    return nullptr;
+}
+
+const struct cli_command *cli_named(const char *name)
+{
+    const struct cli_command *command = nullptr;
+
+    for (size_t n = 0; (command = cli_command_at(n)) != nullptr; n++)
+        if (text_same(command->name, name)) break;
+    return command;
+}
+
+const struct cli_command *cli_guess(const char *noun, const char *verb)
+{
+    const size_t size = strlen(noun) - (text_ends(noun, "s") ? 1 : 0);
+    const char *meant = meant_by(nouns, COUNT(nouns), noun, size);
+    const char *actions = meant_by(verbs, COUNT(verbs), verb, strlen(verb));
+    const bool lists = actions != nullptr && text_begins(actions, "list");
+    char group[CLI_SYNTAX_SIZE], action[CLI_SYNTAX_SIZE], name[2 * CLI_SYNTAX_SIZE];
+
+    (void)snprintf(group, sizeof group, "%.*s", (int)size, noun);
+    if (lists && (text_same(group, "model") || text_same(group, "version")))
+        return cli_named("list");
+    if (lists && meant != nullptr && cli_named(meant) != nullptr) return cli_named(meant);
+    if (actions == nullptr) actions = verb;
+    while (text_part(&actions, action, sizeof action)) {
+        (void)snprintf(name, sizeof name, "%s %s", meant == nullptr ? group : meant, action);
+        if (cli_named(name) != nullptr) return cli_named(name);
+    }
+    return nullptr;
+}
+
+static const struct cli_command *guess_phrase(const char *first, const char *second)
+{
+    if (second == nullptr || second[0] == '-')
+        return cli_is_group(first) ? nullptr : cli_guess(first, "list");
+    const struct cli_command *command = cli_guess(first, second);
+
+    return command != nullptr ? command : cli_guess(second, first);
+}
+
+/* ---- one word ---------------------------------------------------------------------------- */
+
+/* The words that other programs use for a command. */
+static const struct {
+    const char *command, *words;
+} synonyms[] = {
+    {"list", "ls dir"},
+    {"show", "info inspect view cat"},
+    {"log", "history"},
+    {"register", "push commit"},
+    {"retire", "rm delete"},
+    {"retract", "rm delete undo revert unregister"},
+    {"deploy rollback", "revert"},
+    {"approve", "vote"},
+    {"evaluate", "eval"},
+    {"override", "set"},
+    {"pending", "expiring expires expiry todo inbox tasks"},
+    {"report overdue", "expired"},
+    {"key show", "who me id login"},
+    {"completion", "completions autocomplete"},
+};
+
+/* Count the edits from `typed` to a command's name or its first word. The second word must
+ * match exactly, and a word of the summary is a last resort. */
+static size_t edits(const struct cli_command *command, const char *typed)
+{
+    char first[CLI_SYNTAX_SIZE];
+    const size_t size = strcspn(command->name, " ");
+    size_t least = text_distance(typed, command->name, UNLIKE);
+
+    for (size_t i = 0; i < COUNT(synonyms); i++)
+        if (text_same(synonyms[i].command, command->name) &&
+            text_word_in(synonyms[i].words, typed, strlen(typed)))
+            return 0;
+    (void)snprintf(first, sizeof first, "%.*s", (int)size, command->name);
+    least = text_distance(typed, first, least);
+    if (command->name[size] == ' ' && text_same(typed, command->name + size + 1)) return 0;
+    if (least < UNLIKE && 2 * least <= strlen(typed)) return least;
+    return text_word_in(command->summary, typed, strlen(typed)) ? UNLIKE - 1 : UNLIKE;
+}
+
+const char *cli_unknown(const char *first, const char *second, char to[OUTPUT_MESSAGE_SIZE])
+{
+    const bool group = cli_is_group(first), both = group && second != NULL;
+    const struct cli_command *command = guess_phrase(first, second);
+    const struct cli_section *section = NULL;
+    struct text text = text_begin(to, OUTPUT_MESSAGE_SIZE);
+    char typed[CLI_SENTENCE_SIZE];
+    size_t found = 0;
+
+    (void)snprintf(typed, sizeof typed, "%s%s%s", first, both ? " " : "", both ? second : "");
+    text_put(&text, "'%s' is not a command", typed);
+    if (group)
+        text_put(&text, "; 'tally help %s' lists the commands that start with '%s'", first,
+                 first);
+    else if (cli_section_named(first) != NULL)
+        text_put(&text, "; 'tally help %s' lists that group", first);
+    if (command != NULL) {
+        text_put(&text, "; did you mean 'tally %s'?", command->name);
+        return to;
+    }
+    for (size_t wanted = 0; wanted < UNLIKE && found == 0 && group == both; wanted++)
+        for (size_t i = 0; (section = cli_section_at(i)) != NULL; i++)
+            for (size_t n = 0; (command = cli_section_command(section, n)) != NULL; n++)
+                if (edits(command, typed) == wanted && found++ < SUGGESTIONS_MAX)
+                    text_put(&text, "%s 'tally %s'", found == 1 ? "; did you mean" : " or",
+                             command->name);
+    text_put(&text, "%s", found > 0 ? "?" : "");
+    return to;
+}
+
+/* ---- options ----------------------------------------------------------------------------- */
+
+/* Return the option that another word stands for, or NULL. Those for a server's TLS files look
+ * more like --cert and --cert-key, which a server has too, but for its reader certificate. */
+static const char *option_meant(const struct cli_command *command, const char *typed)
+{
+    static const struct meaning options[] = {
+        {"certificate", "tls-cert"},
+        {"certificate-key key", "tls-key"},
+        {"reason message note m", "comment"},
+        {"comment message note m", "reason"},
+    };
+
+    for (size_t i = 0; i < COUNT(options); i++)
+        if (text_word_in(options[i].words, typed, strlen(typed)) &&
+            cli_option_named(command, options[i].meant) != NULL)
+            return options[i].meant;
+    return NULL;
+}
+
+const char *cli_unknown_option(const struct cli_command *command, const char *word,
+                               char to[OUTPUT_MESSAGE_SIZE])
+{
+    const char *name = word + strspn(word, "-");
+    char typed[CLI_SYNTAX_SIZE];
+    struct text text = text_begin(to, OUTPUT_MESSAGE_SIZE);
+
+    (void)snprintf(typed, sizeof typed, "%.*s", (int)strcspn(name, "="), name);
+    struct likeness likeness = {.typed = typed};
+
+    for (size_t i = 0; i < command->options_count; i++)
+        likeness_offer(&likeness, command->options[i].name);
+    likeness_offer(&likeness, "help");
+    likeness_offer(&likeness, "verbose");
+    /* An option that exists was written with one dash. */
+    const char *meant = likeness.exists ? typed : option_meant(command, typed);
+
+    if (meant == NULL) meant = likeness.nearest;
+    text_put(&text, "%s: no such option", word);
+    if (meant[0] != '\0') text_put(&text, "; did you mean --%s?", meant);
+    return to;
+}

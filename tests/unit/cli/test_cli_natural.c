@@ -1,0 +1,293 @@
+/* Goal: natural input to a recording command works, or gets the right command.
+ * Method: commands against a real ledger in memory; suggested commands are run as printed. */
+#include <check.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+#include "cli/cli_help.h"
+#include "client/documents/document.h"
+#include "client/workflow/notes.h"
+#include "formats/event/level.h"
+#include "support/check_main.h"
+#include "support/command/cli_people.h"
+#include "support/command/cli_run.h"
+#include "support/command/cli_team.h"
+
+#define CONNECTION " --cluster=u --ack=committed"
+
+enum { LINE_SIZE = 512 };
+
+static void set_up(void)
+{
+    team_open(LEVEL_NEWEST);
+    team_adapter("a", 1, "");
+    team_register("m/1", "a", "");
+    team_approve("m/1");
+}
+
+static void replace(char line[LINE_SIZE], const char *placeholder, const char *value)
+{
+    char *at = strstr(line, placeholder), rest[LINE_SIZE];
+
+    if (at == nullptr) return;
+    (void)snprintf(rest, sizeof rest, "%s", at + strlen(placeholder));
+    (void)snprintf(at, LINE_SIZE - (size_t)(at - line), "%s%s", value, rest);
+}
+
+/* Returns the suggested command without "tally", and with a value for each placeholder. */
+static const char *suggested(char line[LINE_SIZE])
+{
+    const char *next = strstr(cli_run_err, "next: tally ");
+    const char *causes = strstr(cli_run_err, "CAUSE is one of ");
+    char cause[LINE_SIZE] = "";
+
+    ck_assert_msg(next != nullptr, "%s", cli_run_err);
+    (void)sscanf(next, "next: tally %511[^\n]", line);
+    if (causes != nullptr) (void)sscanf(causes, "CAUSE is one of %511[a-z]", cause);
+    replace(line, "CAUSE", cause);
+    replace(line, "SCOPE", "all");
+    replace(line, "VERSION", "1");
+    replace(line, "TEXT", "Reviewed.");
+    return line;
+}
+
+/* ---- a subject of another kind ---- */
+
+static const struct {
+    const char *typed, *meant;
+    const char *answer; /* about m/1 afterwards, or nullptr */
+} stops[] = {
+    {"revoke base/b --cause=security", "base status b --status=revoked", "input_revoked"},
+    {"revoke b", "base status b --status=revoked", "input_revoked"},
+    {"revoke --version base/b", "base status b --status=revoked", "input_revoked"},
+    {"revoke model/m --cause=safety", "revoke m/1 --cause=safety", "revoked"},
+    {"dataset quarantine m/1 --cause=safety", "quarantine m/1 --cause=safety", "quarantined"},
+    {"dataset quarantine b --cause=safety", "quarantine base/b --cause=safety", nullptr},
+    {"quarantine dataset/d --cause=privacy", "dataset quarantine d --cause=privacy", nullptr},
+    {"withdraw dataset/d --scope=all", "dataset withdraw d --scope=all", nullptr},
+    {"deprecate base/b --cause=age", "base status b --status=deprecated", nullptr},
+};
+
+START_TEST(a_stop_of_another_kind_gets_its_command)
+{
+    char line[LINE_SIZE];
+
+    ck_assert_int_ne(cli_run("%s --key=ria --with=rob" CONNECTION, stops[_i].typed), 0);
+    ck_assert_ptr_null(strstr(cli_run_err, "model/base/"));
+    ck_assert_msg(text_begins(suggested(line), stops[_i].meant), "%s", cli_run_err);
+    team_answer("a", "yes");
+    ck_assert_msg(cli_run("%s", line) == 0, "%s: %s", line, cli_run_err);
+    if (stops[_i].answer != nullptr) team_answer("a", stops[_i].answer);
+}
+END_TEST
+
+/* The suggestion may be denied, or find nothing to end. It must never be invalid, get advice
+ * itself, lose --dry-run, or answer a stop with a release. */
+START_TEST(every_command_and_kind_gets_a_command_that_runs)
+{
+    static const char *const commands[] = {"quarantine",
+                                           "release",
+                                           "revoke",
+                                           "retire",
+                                           "deprecate",
+                                           "withdraw",
+                                           "model archive",
+                                           "dataset quarantine",
+                                           "dataset release",
+                                           "dataset withdraw",
+                                           "principal suspend",
+                                           "principal reinstate",
+                                           "hold release",
+                                           "recipe withdraw"};
+    static const char *const subjects[] = {
+        "base/b",     "dataset/d",          "model/m", "model/m/version/1", "principal/eve",
+        "endpoint/e", "environment/staging"};
+    char line[LINE_SIZE];
+
+    for (size_t i = 0; i < COUNT(commands); i++)
+        for (size_t k = 0; k < COUNT(subjects); k++) {
+            const struct workflow *row = workflow_named(commands[i]);
+            const enum event_subject_kind kind = event_subject_kind(subjects[k], nullptr);
+
+            if (kind == event_type_info(row->type)->subject ||
+                (kind == SUBJECT_BASE && workflow_word_in("quarantine release", row->name)))
+                continue;
+            ck_assert_int_ne(cli_run("%s %s --key=ria --with=rob --dry-run" CONNECTION,
+                                     row->name, subjects[k]),
+                             0);
+            if (text_begins(suggested(line), "show ")) {
+                ck_assert_ptr_nonnull(strstr(line, subjects[k]));
+                continue;
+            }
+            ck_assert_ptr_nonnull(strstr(line, " --dry-run"));
+            ck_assert_int_eq(cli_named(row->name)->is_stop,
+                             strstr(line, "release") == nullptr &&
+                                 strstr(line, "reinstate") == nullptr);
+            const int status = cli_run("%s", line);
+
+            ck_assert_msg(
+                (status == 0 || status == TALLY_E_DENIED || status == TALLY_E_NOT_FOUND) &&
+                    strstr(cli_run_err, "this command takes") == nullptr,
+                "%s: %d %s", line, status, cli_run_err);
+        }
+}
+END_TEST
+
+START_TEST(a_model_may_have_the_name_of_a_kind)
+{
+    team_do("ann", "model create dataset --owner=ann --risk-tier=low");
+    team_adapter("other", 2, "");
+    team_register("dataset/d", "other", "");
+    team_do("ria", "quarantine dataset/d --cause=safety");
+    team_answer("other", "quarantined");
+}
+END_TEST
+
+START_TEST(a_name_of_two_kinds_gets_both_commands)
+{
+    team_do("ann", "model create b --owner=ann --risk-tier=low");
+    cli_as("ria", CLI_USAGE, "revoke b --cause=safety");
+    cli_must_say("next: tally revoke b/VERSION");
+    cli_must_say("next: tally base status b");
+    cli_as("ria", TALLY_E_NOT_FOUND, "revoke base/typo --cause=safety");
+    cli_must_say(": base/typo is not registered");
+}
+END_TEST
+
+/* ---- a sentence ---- */
+
+START_TEST(every_written_reason_may_be_a_comment)
+{
+    const struct workflow *row = nullptr;
+    char name[WORKFLOW_OPTION_SIZE];
+
+    for (size_t n = 0; (row = workflow_row(n)) != nullptr; n++) {
+        if (notes_document(row) == nullptr) continue;
+        const struct cli_command *command = cli_named(row->name);
+
+        ck_assert_ptr_nonnull(cli_option_named(command, "comment"));
+        ck_assert(!cli_option_named(command, workflow_option(notes_document(row)->name, name))
+                       ->required);
+    }
+}
+END_TEST
+
+static const char *const reasons[][2] = {
+    {"quarantine m/1 --cause=safety", "release m/1"},
+    {"quarantine base/b --cause=safety", "release base/b"},
+    {"dataset quarantine d --cause=privacy", "dataset release d"},
+    {"quarantine m/1 --cause=safety", "override m/1"},
+    {nullptr, "retract dataset/d"},
+    {nullptr, "correct dataset/d --licence=mit"},
+    {nullptr, "annotate model/m --kind=minutes"},
+};
+
+START_TEST(a_comment_is_stored_as_the_document)
+{
+    struct document text;
+
+    if (reasons[_i][0] != nullptr) team_do("rob", "%s", reasons[_i][0]);
+    cli_as("ria", CLI_USAGE, reasons[_i][1]);
+    cli_must_say("--comment=TEXT");
+    ck_assert_int_eq(document_of(text_bytes("Mistaken."), nullptr, &text, nullptr), TALLY_OK);
+    team_do("ria+rob", "%s --comment=Mistaken. --draft", reasons[_i][1]);
+    cli_must_print(OUT_HEX(text.id.hash.bytes));
+    team_do("ria+rob", "%s --comment=Mistaken. --documents=store", reasons[_i][1]);
+    ck_assert_msg(cli_run("documents get %s --documents=store --out=text",
+                          OUT_HEX(text.id.hash.bytes)) == 0,
+                  "%s", cli_run_err);
+    ck_assert(bytes_equal(cli_run_read("text"), text_bytes("Mistaken.")));
+    document_free(&text);
+}
+END_TEST
+
+/* cli_run() would split the value at its spaces. */
+static void retract_with(const char *option)
+{
+    const char *const words[] = {"tally", "retract",   "dataset/d",
+                                 option,  "--key=ria", "--cluster=u"};
+    FILE *err = fmemopen(cli_run_err, sizeof cli_run_err, "w");
+
+    ck_assert_int_eq(cli_main(COUNT(words), words, stdout, err), TALLY_E_NOT_FOUND);
+    ck_assert_int_eq(fclose(err), 0);
+}
+
+START_TEST(a_sentence_in_place_of_a_file_gets_the_command)
+{
+    retract_with("--file=It's the wrong folder.");
+    cli_must_say(
+        "next: tally retract dataset/d --comment='It'\\''s the wrong folder.' --key=ria");
+    retract_with("--file=my reasons.pdf");
+    ck_assert_ptr_null(strstr(cli_run_err, "--comment"));
+}
+END_TEST
+
+/* ---- environments and signers ---- */
+
+START_TEST(the_only_environment_needs_no_option)
+{
+    static const char endpoint[] = "endpoint register chat --kind=online --draft";
+
+    cli_people_open();
+    cli_as("admin", CLI_USAGE, endpoint);
+    cli_must_say("the ledger has none");
+    team_do("admin", "environment register live --kind=production");
+    team_do("admin", "%s", endpoint);
+    cli_must_print("\"live\"");
+    ck_assert_int_eq(cli_run("check bytes --cluster=u"), TALLY_E_INVALID);
+    cli_people_close();
+}
+END_TEST
+
+START_TEST(several_environments_are_listed)
+{
+    cli_as("ann", CLI_USAGE, "request m/1");
+    cli_must_say("give one of production, staging");
+    cli_as("ria", TALLY_E_INVALID, "withdraw m/1 --approval");
+    cli_must_say("give one of production, staging");
+}
+END_TEST
+
+START_TEST(a_signer_with_two_keys_gets_the_choices)
+{
+    static const char revoke[] = "revoke m/1 --cause=safety --key=ria --cluster=u --out=r";
+    char option[LINE_SIZE];
+
+    ck_assert_int_eq(cli_run("keygen --name=spare --out=spare"), 0);
+    team_do("admin+everyone,rob", "key enrol rob --public-key=spare.pub");
+    ck_assert_int_eq(rename("rob", "laptop"), 0);
+    ck_assert_int_eq(cli_run("%s --with=robb", revoke), TALLY_E_NOT_FOUND);
+    cli_must_say("principal/robb: it is not registered");
+    ck_assert_int_eq(cli_run("%s --with=rob", revoke), TALLY_E_INVALID);
+    const char *first = strstr(cli_run_err, "give --with=rob+");
+
+    ck_assert_msg(first != nullptr && strstr(first + 1, "give --with=rob+") != nullptr, "%s",
+                  cli_run_err);
+    (void)sscanf(first, "give %511s", option);
+    ck_assert_msg(cli_run("%s %s", revoke, option) == TALLY_E_SIGNERS, "%s", cli_run_err);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("natural input");
+    TCase *team = tcase_create("team"), *alone = tcase_create("alone");
+
+    tcase_add_checked_fixture(team, set_up, team_close);
+    tcase_set_timeout(team, 120);
+    tcase_add_loop_test(team, a_stop_of_another_kind_gets_its_command, 0, COUNT(stops));
+    tcase_add_test(team, every_command_and_kind_gets_a_command_that_runs);
+    tcase_add_test(team, a_model_may_have_the_name_of_a_kind);
+    tcase_add_test(team, a_name_of_two_kinds_gets_both_commands);
+    tcase_add_loop_test(team, a_comment_is_stored_as_the_document, 0, COUNT(reasons));
+    tcase_add_test(team, a_sentence_in_place_of_a_file_gets_the_command);
+    tcase_add_test(team, several_environments_are_listed);
+    tcase_add_test(team, a_signer_with_two_keys_gets_the_choices);
+    tcase_add_test(alone, every_written_reason_may_be_a_comment);
+    tcase_add_test(alone, the_only_environment_needs_no_option);
+    suite_add_tcase(suite, team);
+    suite_add_tcase(suite, alone);
+    return check_main(suite);
+}
