@@ -250,33 +250,65 @@ START_TEST(a_store_that_fails_does_not_stop_a_publication)
 }
 END_TEST
 
-/* Each policy gets another name, so that the export must write it from the recorded rules. */
+static const char *source_path(const char *path)
+{
+    return region_printf(region, "%s/%s", getenv("TALLY_SOURCE_DIR"), path);
+}
+
+/* Under another name, a built-in policy must be written from the recorded rules. */
+static const char *renamed(const char *path)
+{
+    const char *name = strstr((const char *)cli_run_read(path).data, "\nname: ");
+
+    return region_printf(region, "name: own%s", strchr(name + 1, '\n'));
+}
+
+static void must_export_without_file(const char *yaml)
+{
+    publish(yaml, "");
+    const char *text = exported("empty");
+
+    ck_assert(bytes_equal(policy_run_compile(run, text), policy_run_compile(run, yaml)));
+    publish(text, "");
+    cli_must_print("already in force");
+}
+
 START_TEST(every_shipped_policy_is_exported_without_its_file)
 {
-    static const char *const patterns[] = {"tools/policies/*.yaml", "tools/policies/*/*.yaml"};
     glob_t found;
 
-    for (size_t i = 0; i < COUNT(patterns); i++)
-        ck_assert_int_eq(
-            glob(region_printf(region, "%s/%s", getenv("TALLY_SOURCE_DIR"), patterns[i]),
-                 i == 0 ? 0 : GLOB_APPEND, NULL, &found),
-            0);
+    ck_assert_int_eq(glob(source_path("tools/policies/{,*/}*.yaml"), GLOB_BRACE, NULL, &found),
+                     0);
     for (size_t i = 0; i < found.gl_pathc; i++) {
         const char *path = found.gl_pathv[i];
 
-        if (text_ends(path, ".cases.yaml") || text_ends(path, ".persons.yaml")) continue;
-        const char *name = strstr((const char *)cli_run_read(path).data, "\nname: ");
-        const char *yaml = region_printf(region, "name: own%s", strchr(name + 1, '\n'));
-
-        publish(yaml, "");
-        const char *text = exported("empty");
-
-        ck_assert_msg(bytes_equal(policy_run_compile(run, text), policy_run_compile(run, yaml)),
-                      "%s", path);
-        publish(text, "");
-        cli_must_print("already in force");
+        if (!text_ends(path, ".cases.yaml") && !text_ends(path, ".persons.yaml"))
+            must_export_without_file(renamed(path));
     }
     globfree(&found);
+}
+END_TEST
+
+/* The page adds a role and its rules to the policy `small`, in the items of a list. */
+START_TEST(the_examples_are_exported_without_their_file)
+{
+    const char *small = renamed(source_path("tools/policies/small.yaml"));
+    const char *yaml = region_printf(region, "name: own\nroles:\n  - steward%s",
+                                     strstr(small, "\nroles:") + strlen("\nroles:"));
+    char *page = region_strdup(
+        region,
+        (const char *)cli_run_read(source_path("docs/reference/policy-examples.md")).data);
+    bool is_rule = false;
+    unsigned count = 0;
+
+    for (const char *line; (line = strsep(&page, "\n")) != NULL;) {
+        is_rule &= !text_ends(line, "END");
+        if (is_rule) yaml = region_printf(region, "%s%s\n", yaml, line + strlen("   "));
+        count += is_rule;
+        is_rule |= strstr(line, "cat >>acme.yaml") != NULL;
+    }
+    ck_assert_uint_gt(count, 20);
+    must_export_without_file(yaml);
 }
 END_TEST
 
@@ -295,6 +327,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, a_retry_is_the_same_event);
     tcase_add_test(all, a_store_that_fails_does_not_stop_a_publication);
     tcase_add_test(all, every_shipped_policy_is_exported_without_its_file);
+    tcase_add_test(all, the_examples_are_exported_without_their_file);
     tcase_add_test(first, a_first_policy_is_all_new);
     suite_add_tcase(suite, all);
     suite_add_tcase(suite, first);
