@@ -147,7 +147,7 @@ json_t *answer_json(const struct tally_gate_result *found, const struct answer_e
 
 /* ---- text ---- */
 
-static void print_proven(struct output *output, const struct tally_status *status, bool verbose)
+static void print_proven(struct output *output, const struct tally_status *status)
 {
     const uint32_t outsiders = status->receipt->outsiders_count;
     const size_t members = status->receipt->cosigners_count - outsiders;
@@ -158,7 +158,7 @@ static void print_proven(struct output *output, const struct tally_status *statu
                        (unsigned)outsiders, outsiders == 1 ? "" : "es");
     out_line(output, "as of", "%s, cosigned by %zu member%s%s", OUT_TIME_MS(status->time_ms),
              members, members == 1 ? "" : "s", outside);
-    if (verbose && status->policy_version > 0)
+    if (output->verbose && status->policy_version > 0)
         out_line(output, "policy", "version %llu is in force: %s",
                  (unsigned long long)status->policy_version, OUT_HEX(status->policy_digest));
 }
@@ -182,8 +182,7 @@ static void print_hosted(struct output *output, const char *identifier)
     if (hosted.movable != NULL) out_line(output, "", "%s", hosted.movable);
 }
 
-static void print_artifact(struct output *output, const struct tally_gate_result *found,
-                           bool verbose)
+static void print_artifact(struct output *output, const struct tally_gate_result *found)
 {
     const struct tally_answer *answer = found->answer;
     const bool hosted = text_or_null(answer->hosted) != NULL;
@@ -194,14 +193,16 @@ static void print_artifact(struct output *output, const struct tally_gate_result
     if (hosted) print_hosted(output, answer->hosted);
     if (asks_any_prompt(found->question))
         out_line(output, "prompts", "not compared; the answer is about the identifier alone");
-    else if (verbose || needs_root)
+    else if (output->verbose || needs_root)
         out_line(output, "artifact", "%s", OUT_HEX(answer->check.manifest_root));
 }
 
-static void print_base(struct output *output, const struct tally_gate_result *found)
+static void print_base(struct output *output, const struct tally_gate_result *found,
+                       bool is_whole)
 {
     const bool compared = found->question != NULL && found->question->base_root != NULL;
 
+    if (compared && !is_whole) return;
     out_line(output, "base", "%s%s", found->answer->base.subject,
              compared ? "" : ", as declared; only --base compares it");
 }
@@ -252,6 +253,7 @@ static void print_text(struct output *output, const struct tally_gate_result *fo
     const struct tally_answer *answer = found->answer;
     const struct tally_check_result *result = &answer->check;
     const bool yes = result->answer == TALLY_OK;
+    const bool is_whole = output->verbose || extras->saved_proof;
 
     out_line(output, yes ? "yes" : "no", "%s", result->why);
     for (size_t i = 0; i < answer->warnings_count; i++)
@@ -263,19 +265,23 @@ static void print_text(struct output *output, const struct tally_gate_result *fo
         out_line(output, "files", "%s%s",
                  strcmp(answer->reason, "other_base") == 0 ? "of the base: " : "",
                  same->differences);
-    out_line(output, "where", "environment/%s", result->environment);
-    print_artifact(output, found, extras->verbose);
-    if (extras->verbose)
+    if (is_whole || !extras->names_environment)
+        out_line(output, "where", "environment/%s", result->environment);
+    print_artifact(output, found);
+    if (output->verbose)
         print_inputs(output, answer);
     else if (yes && answer->base.subject[0] != '\0')
-        print_base(output, found);
+        print_base(output, found, is_whole);
     if (extras->named_base != NULL)
         out_line(output, "base in", "%s, which the adapter names", extras->named_base);
     if (yes && answer->valid_until_ms != 0)
         out_line(output, "until", "%s", OUT_TIME_MS(answer->valid_until_ms));
     if (result->index == 0) return;
-    if (extras->verbose) print_approval_record(output, result);
-    if (yes) print_approvers(output, answer);
+    if (output->verbose) print_approval_record(output, result);
+    if (yes && is_whole)
+        print_approvers(output, answer);
+    else if (yes && text_or_null(answer->recipe) != NULL)
+        out_line(output, "recipe", "%s", answer->recipe);
 }
 
 static void advise(struct output *output, const struct tally_gate_result *found,
@@ -333,8 +339,8 @@ enum tally_err answer_print(struct output *output, const struct tally_gate_resul
         if (extras->base_by_name)
             out_line(output, "unchecked",
                      "--base is a name, so no files of the base were read");
-        if (result->status != NULL && (extras->verbose || !current))
-            print_proven(output, result->status, extras->verbose);
+        if (result->status != NULL && (output->verbose || !current))
+            print_proven(output, result->status);
         if (result->verified)
             out_line(output, "verified", "by a status proof and the trust file");
         else

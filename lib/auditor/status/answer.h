@@ -23,7 +23,7 @@ struct answer_extras {
     bool base_by_name; /* the question identified the base by its name alone */
     bool has_cache;
     bool saved_proof; /* the answer comes from a file, so the text always gives its time */
-    bool verbose; /* the text also has hashes, inputs, the approval's record and the policy */
+    bool names_environment; /* the user gave it, so the text need not repeat it */
     /* The artifact and its base, whose ignored files the JSON lists; or NULL. */
     const struct tally_manifest *files, *base_files;
 };

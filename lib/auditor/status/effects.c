@@ -109,8 +109,8 @@ void effects_print(struct output *output, const json_t *effects)
         return;
     }
     if (effects_none(effects))
-        out_line(output, "effects", "none on what is %s",
-                 is_unseen_unknown ? "recorded as serving" : "serving");
+        out_detail(output, "effects", "none on what is %s",
+                   is_unseen_unknown ? "recorded as serving" : "serving");
     JSON_EACH (items, effect) {
         const char *from = out_text_or_null(effect, "from");
         const char *confirmed = out_text_or_null(effect, "last_confirmed");

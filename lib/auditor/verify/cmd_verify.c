@@ -520,7 +520,6 @@ static enum tally_err check_status_proof(struct cli *cli, struct bytes trust,
     }
     const struct tally_gate_result *result = proven.result;
     const struct answer_extras extras = {.saved_proof = true,
-                                         .verbose = cli->output->verbose,
                                          .files = &proven.question.artifact.manifest,
                                          .base_files = &proven.question.base.manifest};
 

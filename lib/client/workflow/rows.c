@@ -98,8 +98,6 @@ static const struct workflow rows[] = {
      .example = "acme/unit/credit"},
     {.name = "principal register",
      .type = EVENT_PRINCIPAL_REGISTERED,
-     .next = "tally key enrol --principal={principal} --public-key=FILE.pub, and tally role "
-             "grant --principal={principal} --role=ROLE",
      .summary = "register a principal: a person, service or robot",
      .text = "The id can never be removed from the ledger, so use a random id instead of a "
              "person's name, and record the name with 'tally principal name'.",
@@ -126,8 +124,9 @@ static const struct workflow rows[] = {
      .example = "p7f3 --name='Ada Example'"},
     {.name = "principal suspend",
      .type = EVENT_PRINCIPAL_SUSPENDED,
-     .next = "tally principal reinstate --principal={principal} ends the suspension",
      .summary = "suspend a principal until it is reinstated",
+     .text = "For a leaver, use 'tally principal offboard', which also revokes certificates, "
+             "tokens, keys and roles.",
      .example = "p7f3 --cause=investigation"},
     {.name = "principal reinstate",
      .type = EVENT_PRINCIPAL_REINSTATED,
@@ -265,7 +264,6 @@ static const struct workflow rows[] = {
          TEXT_OPTION("withhold", CONTENTS_WITHHOLD_ARGUMENT, CONTENTS_WITHHOLD_TEXT),
          TEXT_OPTION(CONTENTS_EXEMPT, CONTENTS_WITHHOLD_ARGUMENT, CONTENTS_EXEMPT_TEXT)),
      .find = find_name,
-     .next = "tally register MODEL/VERSION --base={subject} ADAPTER_DIR",
      .summary = "register a base model by its manifest root",
      .text = "DIR may also be a hub id, ORG/NAME[@REVISION], of a model in the local Hugging "
              "Face cache. The command downloads nothing, and refuses an unfinished download. "
@@ -297,7 +295,6 @@ static const struct workflow rows[] = {
      .type = EVENT_MODEL_CREATED,
      .filled = "name",
      .find = find_name,
-     .next = "tally register {model}/1 --base=NAME ADAPTER_DIR",
      .summary = "create a model, with an owner and a risk tier",
      .example = "credit-scorer --owner=p7f3 --risk-tier=high"},
     {.name = "model update",
@@ -330,7 +327,6 @@ static const struct workflow rows[] = {
          TEXT_OPTION("code", "NAME", "the registered code that the run executes")),
      .take = authors_take,
      .find = find_run_inputs,
-     .next = "tally run complete --run={run}, or tally run fail",
      .summary = "record the start of a training run, with its base and data sets",
      .example = "credit-scorer/r12 --base=tiny-llama-1.1b --trained-on=loans-2025 "
                 "--method=lora --hyper-parameters=config.yaml --seed=42"},
@@ -339,7 +335,6 @@ static const struct workflow rows[] = {
      .found = "effort",
      .more = effort,
      .find = find_effort,
-     .next = "tally register MODEL/VERSION --run={run} DIR registers the output",
      .summary = "record the output of a training run and the compute that it used",
      .example = "credit-scorer/r12 --output-root=./adapter --flop=1.2e18 --duration=3h20m"},
     {.name = "run fail",
@@ -399,7 +394,6 @@ static const struct workflow rows[] = {
      .filled = "request",
      .more = environment,
      .find = find_asked,
-     .next = "the answer will appear in: tally pending {version}",
      .summary = "ask a question about an open request, without a vote",
      .text = "A question neither delays nor changes the request. The text can be erased, but "
              "the path of --file stays in the ledger. It needs feature level 5.",
@@ -423,7 +417,6 @@ static const struct workflow rows[] = {
      .filled = "request",
      .more = environment,
      .find = find_rejected,
-     .next = "once the cause is fixed, make a new request: tally request {version}",
      .summary = "reject an open request, which closes it",
      .example = "credit-scorer/7 --cause=fairness"},
     {.name = "withdraw",
@@ -492,7 +485,6 @@ static const struct workflow rows[] = {
      .found = "manifest_root from_stage to_stage approvals policy_digest",
      .filled = "environment request",
      .find = find_promoted,
-     .next = "tally deploy start {version} --endpoint=ENDPOINT",
      .summary = "complete a request, so that the version is approved for the environment",
      .text =
          "The policy in force decides whether the approvals, results and waiting time are "
@@ -522,9 +514,6 @@ static const struct workflow rows[] = {
      .more =
          OPTIONS(TEXT_OPTION("file", "RECIPE", "the recipe's file (YAML)", .required = true)),
      .find = find_recipe,
-     .next =
-         "approvers read it with 'tally recipe show --recipe={recipe}', and then run: tally "
-         "recipe approve --recipe={recipe}",
      .summary = "propose a recipe, by which a service gets matching versions approved",
      .text =
          "The file names the service, the models, the environment, the permitted bases, "
@@ -576,8 +565,6 @@ static const struct workflow rows[] = {
      .found = "manifest_root transition",
      .filled = "deployment",
      .find = find_started,
-     .next = "tally deploy activate --endpoint={endpoint} --root=DIR with the artifact that "
-             "the endpoint serves, or tally deploy fail",
      .summary = "record the start of a version's deployment to an endpoint",
      .example = "credit-scorer/7 --endpoint=scoring-eu"},
     {.name = "deploy activate",
@@ -693,8 +680,6 @@ static const struct workflow rows[] = {
      .type = EVENT_DATASET_QUARANTINED,
      .found = "manifest_root",
      .more = OPTIONS(RELATED_INCIDENT),
-     .next = "tally dataset release --dataset={dataset} --report=FILE --with=KEY ends the "
-             "quarantine",
      .summary = "quarantine a data set until it is released",
      .example = "loans-2025 --cause=privacy"},
     {.name = "dataset release",
@@ -720,8 +705,6 @@ static const struct workflow rows[] = {
     {.name = "quarantine",
      .type = EVENT_VERSION_QUARANTINED,
      .found = "manifest_root",
-     .next = "tally release {version} --report=FILE --with=KEY ends the quarantine; tally "
-             "revoke makes it permanent",
      .more = OPTIONS(WORKFLOW_EMERGENCY),
      .summary = "quarantine a version's weights, or a base, until a release",
      .text = "The quarantine follows the weights to every version that contains them or is "
@@ -809,7 +792,6 @@ static const struct workflow rows[] = {
     /* ---- Handle incidents and emergencies ---- */
     {.name = "incident open",
      .type = EVENT_INCIDENT_OPENED,
-     .next = "tally incident update --incident={incident}, and finally tally incident close",
      .summary = "open an incident",
      .example = "2026-17 --severity=high --kind=discrimination "
                 "--about=endpoint/scoring-eu"},
@@ -823,9 +805,6 @@ static const struct workflow rows[] = {
      .example = "2026-17 --resolution=fixed --report=closing.pdf"},
     {.name = "breakglass open",
      .type = EVENT_BREAKGLASS_OPENED,
-     .next = "run the commands for the permitted actions ({actions}) with "
-             "--emergency={incident}, then tally breakglass close; somebody else must review "
-             "the emergency before the review is due",
      .summary = "open an emergency, which bypasses the policy for a limited time",
      .text = "The emergency applies to one environment, and only to the actions that --actions "
              "lists. From feature level 6 on, it covers only versions that are approved or "
@@ -855,9 +834,6 @@ static const struct workflow rows[] = {
      .type = EVENT_ERASURE_REQUESTED,
      .filled = "target commitments",
      .find = find_committed,
-     .next = "destroy your own copies of the documents, with any FILE.salt, then run: tally "
-             "erase execute "
-             "--subject={subject} --method=destroyed",
      .summary = "request the destruction of data that is kept off the ledger",
      .text = "A request covers documents of one event of the subject. If several events have "
              "documents, the command lists them and records nothing. Select the event with "
@@ -876,7 +852,6 @@ static const struct workflow rows[] = {
      .example = "--subject=dataset/loans-2025 --method=destroyed --protocol=protocol.pdf"},
     {.name = "hold place",
      .type = EVENT_HOLD_PLACED,
-     .next = "tally hold release --hold={hold} --order=FILE --with=KEY ends the hold",
      .summary = "place a legal hold, which forbids erasure within a scope",
      .example = "2026-1 --scope=model/credit-scorer --authority=court --order=order.pdf"},
     {.name = "hold release",

@@ -62,7 +62,6 @@ struct workflow {
     enum tally_err (*take)(struct workflow_run *run);
     /* Looks up the fields named above, unless a retry reuses them; or NULL. */
     enum tally_err (*find)(struct workflow_run *run);
-    const char *next;    /* the suggested next step; {subject} and {OPTION} are replaced */
     const char *summary; /* one line, without a full stop */
     const char *text;    /* further help, or NULL */
     const char *example; /* the options and arguments of an example */
@@ -100,7 +99,7 @@ struct workflow_run {
     const struct data_files *test_folder; /* the data files of --tests=DIR, or NULL */
     bool tests_are_files;                 /* the test digest can be a file's or a folder's */
     struct workflow_staged *staged;       /* the event's documents (workflow_documents.h) */
-    char next[1024];                      /* the suggested next step; "": use the row's */
+    char next[1024];                      /* the suggested next step; "": the usual one */
     char unchanged[128];                  /* why nothing needs recording, or "" */
     const struct history_event *repeated; /* the same event that --once found, or NULL */
     const char *stop;       /* why the ledger would deny a repeated promotion, or NULL */

@@ -12,6 +12,7 @@
 #include "base/os/file.h"
 #include "cli/cli.h"
 #include "crypto/vkey.h"
+#include "support/command/suggestions.h"
 #include "support/folder.h"
 
 enum { LINE_SIZE = 4096, WORDS_MAX = 64, FILE_SIZE_MAX = 1024 * 1024 };
@@ -32,8 +33,14 @@ void cli_run_close(void)
 {
     free(last_read);
     last_read = NULL;
+    ASSERT(unsetenv("TALLY_VERBOSE") == 0);
     ASSERT(chdir("/") == 0);
     folder_remove(folder);
+}
+
+void cli_run_verbose(void)
+{
+    ASSERT(setenv("TALLY_VERBOSE", "1", 1) == 0);
 }
 
 const char *cli_run_folder(void)
@@ -46,6 +53,14 @@ static size_t used(FILE *stream, size_t capacity)
     const long position = ftell(stream);
 
     return position < 0 || (size_t)position > capacity ? capacity : (size_t)position;
+}
+
+static void check_suggestions(const char *text)
+{
+    const char *invalid = suggestions_find_invalid(text);
+
+    if (invalid != NULL) (void)fprintf(stderr, "an invalid suggestion: %.200s\n", invalid);
+    ASSERT(invalid == NULL);
 }
 
 int cli_run(const char *format, ...)
@@ -76,6 +91,8 @@ int cli_run(const char *format, ...)
     out_size = used(out, sizeof cli_run_out);
     err_size = used(err, sizeof cli_run_err);
     ASSERT(fclose(out) == 0 && fclose(err) == 0);
+    check_suggestions(cli_run_out);
+    check_suggestions(cli_run_err);
     return status;
 }
 

@@ -18,9 +18,12 @@ extern char cli_run_out[512 * 1024], cli_run_err[64 * 1024];
 void cli_run_open(void);
 void cli_run_close(void);
 const char *cli_run_folder(void); /* its absolute path */
+/* Until cli_run_close(), commands print their details and routine notes. */
+void cli_run_verbose(void);
 
 /* Run "tally <line>", the line split at spaces. Returns the exit status. Most clusters in these
- * tests give no proofs, so `tally check` gets --unverified, which a trust file overrides. */
+ * tests give no proofs, so `tally check` gets --unverified, which a trust file overrides.
+ * Every command and option that the output suggests must exist. */
 int cli_run(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* Files in the folder. A failure is a wrong test. */

@@ -355,6 +355,7 @@ END_TEST
 /* The hint stands beside the chosen base; a warning only if they look like two models. */
 START_TEST(base_told)
 {
+    cli_run_verbose();
     open_folder();
     cli_run_write_text("d/adapter_config.json", "{\"peft_type\":\"LORA\","
                                                 "\"base_model_name_or_path\":\"org/B\"}");

@@ -95,10 +95,10 @@ static void print(const struct remedy_row *row, unsigned traits, bool verbose,
         .age_ms = 300000,
         .warning = has(traits, CACHED) || has(traits, NOT_STORED) ? "the cause" : ""};
     const struct answer_extras extras = {.base_by_name = has(traits, BASE_BY_NAME),
-                                         .saved_proof = has(traits, SAVED),
-                                         .verbose = verbose};
+                                         .saved_proof = has(traits, SAVED)};
     char notes[TEXT_SIZE] = "";
-    struct output output = {.out = fmemopen(ret_text, TEXT_SIZE, "w"),
+    struct output output = {.verbose = verbose,
+                            .out = fmemopen(ret_text, TEXT_SIZE, "w"),
                             .err = fmemopen(notes, sizeof notes, "w"),
                             .command = "check"};
 
@@ -119,8 +119,9 @@ static void expect(const char *text, const char *part, bool present)
 /* Only a line with one of these labels may need --verbose. */
 static bool is_detail(const char *line)
 {
-    static const char *const labels[] = {"artifact ", "base ",  "inputs ", "since ",
-                                         "history ",  "as of ", "policy "};
+    static const char *const labels[] = {
+        "artifact ", "base ",   "inputs ", "since ",  "history ",
+        "as of ",    "policy ", "votes ",  "recipe ", "           principal/"};
 
     for (size_t i = 0; i < COUNT(labels); i++)
         if (strncmp(line, labels[i], strlen(labels[i])) == 0) return true;
@@ -135,8 +136,6 @@ static void expect_verdict(const char *text, bool yes, unsigned traits)
         if (has(traits, caveats[i].traits)) expect(text, caveats[i].text, true);
     expect(text, "\nverified ", !has(traits, UNVERIFIED));
     expect(text, "\nuntil      1970-01-04", yes);
-    expect(text, "principal/bob", yes);
-    expect(text, "principal/carol", yes);
     expect(text, "recipe/r", yes && has(traits, AUTOMATIC));
 }
 
@@ -154,6 +153,9 @@ static void try_all_traits(const struct remedy_row *row)
         expect(brief, "record 7", false);
         expect(brief, "\npolicy ", false);
         expect(brief, "\nartifact ", row->code == TALLY_E_ABSENT || has(traits, HOSTED));
+        expect(brief, "principal/bob", yes && has(traits, SAVED));
+        expect(verbose, "principal/bob", yes);
+        expect(verbose, "principal/carol", yes);
         expect(verbose, "\nsince ", yes);
         expect(verbose, "\nhistory ", !yes);
         expect(verbose, "\npolicy ", has(traits, PROOF));

@@ -64,8 +64,7 @@ START_TEST(to_production)
         "evaluate --version=m/1 --category=quality --suite=s --tests=report --result=passed");
     cli_as("author", 0, REQUEST " --expires=14d");
     cli_must_print(
-        "next       2 approvals are missing; an approver can review the request with 'tally "
-        "pending' and then run: tally approve m/1 --environment=production");
+        "Next: 2 approvals are missing, so an approver reviews it: tally pending m/1\n");
     cli_as("author", 0, APPROVE);
     cli_must_print("2 approvals are missing");
     cli_as("approver", 0, "approve --version=m/1");
@@ -76,9 +75,9 @@ START_TEST(to_production)
     cli_must_say("denied: the policy requires 2 votes by people with role approver, excluding "
                  "any requester or author");
     cli_as("everyone", 0, APPROVE);
-    cli_must_print("next       tally promote m/1 --environment=production");
+    cli_must_print("Next: tally promote m/1 --environment=production");
     cli_as("everyone", 0, PROMOTE);
-    cli_must_print("next       tally deploy start m/1 --endpoint=ENDPOINT");
+    cli_must_print("Next: tally deploy start m/1 --endpoint=ENDPOINT");
     cli_as("everyone", TALLY_E_DENIED, PROMOTE);
     cli_must_say("is already approved for production");
 }
@@ -200,7 +199,7 @@ END_TEST
 START_TEST(blocked_bytes)
 {
     cli_as("evaluator", 0, "quarantine --version=m/1 --cause=safety");
-    cli_must_print("next       tally release m/1 --report=FILE --with=KEY ends the quarantine");
+    cli_must_print("to end the quarantine, run: tally release m/1 ");
     cli_as("author", TALLY_E_DENIED, REQUEST);
     cli_as("approver", 0, "release --version=m/1 --report=report");
     cli_as("approver", TALLY_E_NOT_FOUND, "release --version=m/1 --report=report");

@@ -83,7 +83,7 @@ static void check_event(const char *want)
 
 static void expect(int status, const char *said, const char *line)
 {
-    const int got = cli_run(ATTEST "%s", line);
+    const int got = cli_run(ATTEST "--verbose %s", line);
 
     ck_assert_msg(got == status, "%s: %d: %s", line, got, cli_run_err);
     ck_assert_msg(strstr(status == 0 ? cli_run_out : cli_run_err, said) != NULL, "%s: %s%s",

@@ -79,6 +79,7 @@ static void approve(void)
  * test_legacy_power. */
 START_TEST(overrides)
 {
+    cli_run_verbose();
     static const char line[] = "override --subject=model/m/version/2 --file=report --out=";
 
     cli_run_write_text("report", "why");
@@ -102,9 +103,7 @@ START_TEST(approved)
     cli_must_say("an approval needs 'tally request', 'tally approve' and then 'tally promote'");
     approve();
     ask(0, CHECK);
-    cli_must_print("yes        approved as model/m/version/2\n"
-                   "where      environment/production\n");
-    cli_must_print("votes      principal/approver\n");
+    cli_must_print("yes        approved as model/m/version/2\nbase ");
     ask(0, "check --endpoint=e --model=m --version=m/2 --quiet");
     ck_assert_str_eq(cli_run_out, "");
     ask(0, CHECK " --json");

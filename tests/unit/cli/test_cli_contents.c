@@ -126,6 +126,7 @@ static void forge(const char *kind, const char *from, const char *to)
 
 START_TEST(each_file_has_its_text_or_a_reason)
 {
+    cli_run_verbose();
     static const char *const files[][2] = {
         {"README.md", "present"},    {"modeling.py", "present"},   {"Modelfile", "present"},
         {"few_shot.csv", "present"}, {"merges.txt", "not_stored"}, {".env", "credential"},
@@ -220,6 +221,7 @@ START_TEST(prompts_come_first_within_the_total)
 
 START_TEST(nothing_is_stored_unless_the_version_is_recorded)
 {
+    cli_run_verbose();
     team_do("ann", REGISTER "--version=1 --dry-run --documents=other v");
     cli_must_say("prompt.txt");
     cli_as("ann", TALLY_E_INVALID,
@@ -311,6 +313,7 @@ START_TEST(shards_match_their_weight_digest)
 
 START_TEST(gguf_metadata_are_stored_unless_withheld)
 {
+    cli_run_verbose();
     ck_assert_int_eq(mkdir("w", 0755), 0);
     (_i == 0 ? weights_write_gguf : weights_write_gguf_big)("w/m.gguf", "model", 12, false);
     team_register("m/1", "w", "");

@@ -240,6 +240,7 @@ static const char revoked[] =
 
 START_TEST(a_dry_run_writes_nothing)
 {
+    cli_run_verbose();
     open_ledger(LEVEL_NEWEST);
     cli_as("approver", 0,
            REVOKE " --with=author --comment=why --documents=store --out=r --dry-run");
@@ -294,6 +295,7 @@ END_TEST
 
 START_TEST(ending_the_key_of_a_gate_stops_its_models)
 {
+    cli_run_verbose();
     open_ledger(LEVEL_NEWEST);
     ck_assert_int_eq(cli_run("keygen gate --out=gate"), 0);
     cli_as("admin", 0, "principal register --principal=gate --kind=service");

@@ -31,7 +31,7 @@ START_TEST(emergency)
            "quarantine --version=m/1 --cause=safety --emergency=i");
     cli_must_say("you have not opened an emergency for incident/i");
     cli_as("everyone", 0, OPEN);
-    cli_must_print("with --emergency=i, then tally breakglass close");
+    cli_must_print("give --emergency=i to the permitted commands");
     cli_as("everyone", 0, "quarantine --version=m/1 --cause=safety --emergency=i");
     cli_as("approver", 0, "pending");
     cli_must_print(

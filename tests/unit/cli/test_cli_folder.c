@@ -61,6 +61,7 @@ static void leave(void)
 
 START_TEST(left_after)
 {
+    cli_run_verbose();
     must(REGISTER);
     leave();
     must(VERIFY);
@@ -75,6 +76,7 @@ END_TEST
 
 START_TEST(left_before)
 {
+    cli_run_verbose();
     leave();
     must(REGISTER);
     said(".cache/huggingface");
@@ -120,6 +122,7 @@ END_TEST
 
 START_TEST(base_with_leftovers)
 {
+    cli_run_verbose();
     must("base register " WHO "--base=x --name=x --out=1 d");
     leave();
     must("base register " WHO "--base=y --name=y --out=2 d");
@@ -253,6 +256,7 @@ static void recorded(const char *text)
 /* As MLflow and PEFT leave an adapter that has a name. */
 START_TEST(configuration_in_a_folder)
 {
+    cli_run_verbose();
     ck_assert_int_eq(mkdir("d/peft", 0755), 0);
     ck_assert_int_eq(rename("d/adapter_model.safetensors", "d/peft/adapter_model.safetensors"),
                      0);
@@ -294,6 +298,7 @@ static void whole_model(void)
 
 START_TEST(whole)
 {
+    cli_run_verbose();
     whole_model();
     must(REGISTER);
     said("kind full, as model.safetensors indicates");

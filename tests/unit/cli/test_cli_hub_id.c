@@ -81,6 +81,7 @@ static const char *const naming[][2] = {
 
 START_TEST(every_command_takes_one_revision_only)
 {
+    cli_run_verbose();
     char line[256];
 
     ck_assert_int_eq(mkdir("prompts", 0700), 0);

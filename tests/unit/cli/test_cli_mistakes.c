@@ -198,6 +198,7 @@ END_TEST
 
 START_TEST(a_retracted_base_is_not_found_by_its_content)
 {
+    cli_run_verbose();
     open_ledger(7);
     team_whole("big", 50);
     team_do("ria", "base register --base=first --name=acme/big --licence=cc-by-nc-4.0 big");

@@ -201,6 +201,7 @@ static const struct {
 
 START_TEST(source)
 {
+    cli_run_verbose();
     char line[256];
 
     (void)snprintf(line, sizeof line, REGISTER "--version=2 %s", sources[_i].arguments);

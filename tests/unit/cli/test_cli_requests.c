@@ -69,6 +69,7 @@ END_TEST
 
 START_TEST(a_repetition_names_the_request)
 {
+    cli_run_verbose();
     open_with_version(5);
     (void)request("ann", "");
     const struct name second = request("ann", "");

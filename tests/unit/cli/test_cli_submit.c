@@ -59,6 +59,7 @@ static void must_run(const char *line)
 
 START_TEST(receipt)
 {
+    cli_run_verbose();
     must_run(APPEND);
     ck_assert(fake.pending_was_there);
     ck_assert(!cli_run_exists("r.pending"));

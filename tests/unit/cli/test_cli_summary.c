@@ -108,7 +108,7 @@ START_TEST(the_life_of_a_version_at_each_level)
 {
     open_with_version((uint32_t)_i);
     first_line_is("Registered m/1. It is not approved yet.");
-    cli_must_print("tally request m/1 --environment=NAME\n");
+    cli_must_print(": tally show m/1\n");
     cli_must_print("\nunverified ");
     for (size_t i = 0; i < COUNT(life); i++) {
         team_do(life[i].who, "%s", life[i].command);
@@ -141,7 +141,7 @@ START_TEST(a_release_and_a_retry_name_the_stop_that_remains)
     team_do("ria+rob", RELEASE);
     cli_must_print("Released m/1 from one quarantine. It may not run in any environment, ");
     cli_must_print(other_stops[_i].cause);
-    cli_must_print("next       tally show m/1 ");
+    cli_must_print("what to do: tally show m/1\n");
     team_register("m/1", "a", "--trained-on=d --once");
     cli_must_print("An earlier attempt already registered m/1. It may not run in any ");
     cli_must_print(other_stops[_i].cause);
@@ -283,7 +283,7 @@ START_TEST(the_effects_of_an_unconfirmed_stop_are_only_expected)
     cli_as("ria", TALLY_E_TIMEOUT, QUARANTINE);
     cli_must_print("only if the event is recorded and allowed\nchanges ");
     team_do("ria+rob", REVOKE);
-    cli_must_print("by principal/ria\nchanges ");
+    cli_must_print("environment.\nchanges ");
     team_close();
 }
 END_TEST

@@ -99,6 +99,7 @@ static const struct {
 
 START_TEST(whole_story)
 {
+    cli_run_verbose();
     for (size_t i = 0; i < COUNT(story); i++) {
         cli_as(story[i].who, 0, story[i].line);
         ck_assert_msg(printed("allowed\nreceipt in ") && printed(".\nevent      "), "%s",

@@ -157,7 +157,7 @@ enum tally_err submit_workflow_unchanged(struct cli *cli, struct submit_workflow
         cli_line(cli, NULL, "%s", summary.line);
     }
     cli_line(cli, "unchanged", "%s; nothing was recorded", made->run.unchanged);
-    if (receipt != NULL)
+    if (receipt != NULL && (cli->output->verbose || !submit->has_trust))
         cli_line(cli, "receipt", "%s, %s", receipt,
                  submit->has_trust ? "verified" : "not verified (no --trust)");
     return TALLY_OK;
@@ -380,35 +380,12 @@ static const char *help_of_field(const struct event_message *message,
 
 /* ---- one command line ---------------------------------------------------------------- */
 
-/* Expands the {option} placeholders in the row's next-step hint. */
-static void fill_next(struct workflow_run *run)
-{
-    struct text next = text_begin(run->next, sizeof run->next);
-    const char *at = run->row->next;
-
-    if (run->row->type == EVENT_BASE_MODEL_REGISTERED && register_is_hosted(run->context))
-        at = "tally register MODEL/VERSION --base={subject} --hosted=PROVIDER:ID [PROMPTS_DIR]";
-    while (*at != '\0') {
-        const size_t plain = strcspn(at, "{"), name = strcspn(at + plain, "}");
-        char option[WORKFLOW_OPTION_SIZE] = "";
-        const char *value = "";
-
-        if (name > 0) {
-            (void)snprintf(option, sizeof option, "%.*s", (int)name - 1, at + plain + 1);
-            value = strcmp(option, "subject") == 0 ? run->subject
-                                                   : context_text(run->context, option);
-        }
-        text_put(&next, "%.*s%s", (int)plain, at, value == NULL ? "..." : value);
-        at += plain + (name > 0 ? name + 1 : 0);
-    }
-}
-
 static void print_event(struct output *output, const void *details)
 {
     const struct event *event = details;
 
-    out_line(output, "event", "%s of %s by %s", event_type_name(event->type), event->subject,
-             out_actor(event->actor));
+    out_detail(output, "event", "%s of %s by %s", event_type_name(event->type), event->subject,
+               out_actor(event->actor));
 }
 
 static enum tally_err send_event(struct cli *cli, struct submit_workflow *made)
@@ -421,7 +398,6 @@ static enum tally_err send_event(struct cli *cli, struct submit_workflow *made)
 
     if (err == TALLY_OK) err = submit_draft(submit, run->event);
     if (err != TALLY_OK) return err;
-    if (run->next[0] == '\0' && run->row->next != NULL) fill_next(run);
     submit->print_details = print_event;
     submit->details = &submit->pending.event;
     submit->extra =

@@ -26,8 +26,11 @@ struct phrase_row {
     const char *next;
 };
 
-static const char see_status[] = "tally status lists what is serving, and whether it may run";
-static const char see_request[] = "tally pending {subject} shows what the request needs";
+#define TO_RELEASE(command)                                                                    \
+    "to end the quarantine, run: tally " command " --report=FILE --with=PERSON"
+
+static const char see_status[] = "see what is serving: tally status";
+static const char see_request[] = "see what the request needs: tally pending {subject}";
 
 static const struct phrase_row rows[] = {
     /* The ledger. */
@@ -54,10 +57,12 @@ static const struct phrase_row rows[] = {
 
     /* People, keys and roles. */
     {EVENT_ORGANISATION_REGISTERED, .text = "registered {subject}"},
-    {EVENT_PRINCIPAL_REGISTERED, .text = "registered the principal {name}"},
+    {EVENT_PRINCIPAL_REGISTERED, .text = "registered the principal {name}",
+     .next = "tally key enrol {name} --public-key=KEY --with=PERSON"},
     {EVENT_PRINCIPAL_UPDATED, .text = "updated the principal {name}"},
     {EVENT_PRINCIPAL_NAMED, .text = "recorded a name for the principal {name}"},
-    {EVENT_PRINCIPAL_SUSPENDED, .text = "suspended the principal {name}"},
+    {EVENT_PRINCIPAL_SUSPENDED, .text = "suspended the principal {name}",
+     .next = "to end the suspension, run: tally principal reinstate {name} --with=PERSON"},
     {EVENT_PRINCIPAL_REINSTATED, .text = "ended a suspension of the principal {name}"},
     {EVENT_KEY_ENROLLED, .text = "enrolled a key for {name}"},
     {EVENT_KEY_ROTATED, .text = "replaced a key of {name}"},
@@ -73,21 +78,24 @@ static const struct phrase_row rows[] = {
     {EVENT_DELEGATION_REVOKED, .text = "ended a delegation to {name}"},
 
     /* Inputs. */
-    {EVENT_BASE_MODEL_REGISTERED, .text = "registered the base model {name}"},
+    {EVENT_BASE_MODEL_REGISTERED, .when = "hosted", .text = "registered the base model {name}",
+     .next = "tally register MODEL/VERSION --base={name} --hosted=PROVIDER:ID"},
+    {EVENT_BASE_MODEL_REGISTERED, .text = "registered the base model {name}",
+     .next = "tally register MODEL/VERSION --base={name} DIR"},
     {EVENT_BASE_MODEL_STATUS, .when = "status=advisory",
      .text = "recorded an advisory about the base model {name}"},
     {EVENT_BASE_MODEL_STATUS, .when = "status=deprecated",
      .text = "deprecated the base model {name}"},
     {EVENT_BASE_MODEL_STATUS, .when = "status=quarantined",
-     .text = "quarantined the base model {name}",
-     .next = "tally release {subject} --report=FILE --with=KEY ends the quarantine"},
+     .text = "quarantined the base model {name}", .next = TO_RELEASE("release {subject}")},
     {EVENT_BASE_MODEL_STATUS, .when = "status=released",
      .text = "recorded the release of the base model {name} from one quarantine",
      .next = see_status},
     {EVENT_BASE_MODEL_STATUS, .text = "revoked the base model {name}", .next = see_status},
     {EVENT_DATASET_REGISTERED, .text = "registered the data set {name}",
      .next = "name it with --trained-on={name} or --tested-on={name} where it is used"},
-    {EVENT_DATASET_QUARANTINED, .text = "quarantined the data set {name}"},
+    {EVENT_DATASET_QUARANTINED, .text = "quarantined the data set {name}",
+     .next = TO_RELEASE("dataset release {name}")},
     {EVENT_DATASET_RELEASED,
      .text = "recorded the release of the data set {name} from one quarantine",
      .next = see_status},
@@ -98,13 +106,16 @@ static const struct phrase_row rows[] = {
     {EVENT_CODE_REGISTERED, .text = "registered the code {name}"},
 
     /* Models, versions and results. */
-    {EVENT_MODEL_CREATED, .text = "created the model {name}"},
+    {EVENT_MODEL_CREATED, .text = "created the model {name}",
+     .next = "tally register {name}/1 --base=BASE DIR"},
     {EVENT_MODEL_UPDATED, .text = "updated the model {name}"},
     {EVENT_MODEL_ARCHIVED, .text = "archived the model {name}",
-     .next = "tally list {name} shows which of its versions may still run"},
+     .next = "see which of its versions may still run: tally list {name}"},
     {EVENT_CHANGE_REQUESTED, .text = "recorded the change request {name} for {model}"},
-    {EVENT_RUN_STARTED, .text = "recorded the start of the training run {subject}"},
-    {EVENT_RUN_COMPLETED, .text = "recorded the output of the training run {subject}"},
+    {EVENT_RUN_STARTED, .text = "recorded the start of the training run {subject}",
+     .next = "tally run complete {subject} --output-root=DIR --flop=NUMBER"},
+    {EVENT_RUN_COMPLETED, .text = "recorded the output of the training run {subject}",
+     .next = "tally register MODEL/VERSION --base=BASE --run={subject} DIR"},
     {EVENT_RUN_FAILED,
      .text = "recorded that the training run {subject} ended without a result"},
     {EVENT_VERSION_REGISTERED, .text = "registered {subject}"},
@@ -132,7 +143,9 @@ static const struct phrase_row rows[] = {
     {EVENT_APPROVAL_GRANTED, .text = "voted to approve {subject} for {environment}",
      .next = see_request},
     {EVENT_APPROVAL_REJECTED,
-     .text = "rejected the request to approve {subject}[ for {environment}]"},
+     .text = "rejected the request to approve {subject}[ for {environment}]",
+     .next =
+         "once the cause is fixed, run: tally request {subject}[ --environment={environment}]"},
     {EVENT_APPROVAL_WITHDRAWN, .when = "answered=approval.granted",
      .text = "withdrew a vote to approve {subject} for {environment}"},
     {EVENT_APPROVAL_WITHDRAWN, .when = "answered=approval.requested",
@@ -141,24 +154,28 @@ static const struct phrase_row rows[] = {
      .text = "withdrew an approval of {subject} for {environment}"},
     {EVENT_APPROVAL_WITHDRAWN,
      .text = "withdrew a vote, a request or an approval of {subject}"},
-    {EVENT_APPROVAL_COMMENTED, .text = "commented on the request to approve {subject}"},
+    {EVENT_APPROVAL_COMMENTED, .text = "commented on the request to approve {subject}",
+     .next = "read the discussion: tally pending {subject}"},
     {EVENT_STAGE_TRANSITIONED,
-     .text = "approved {subject} for {environment}[ by the recipe {recipe}]"},
-    {EVENT_RECIPE_PROPOSED, .text = "proposed the recipe {name} for {environment}"},
+     .text = "approved {subject} for {environment}[ by the recipe {recipe}]",
+     .next = "tally deploy start {subject} --endpoint=ENDPOINT"},
+    {EVENT_RECIPE_PROPOSED, .text = "proposed the recipe {name} for {environment}",
+     .next = "an approver reviews it: tally recipe show {name}"},
     {EVENT_RECIPE_APPROVED, .text = "voted to approve the recipe {name}",
-     .next = "tally recipe show --recipe={name} shows its state"},
+     .next = "see its state: tally recipe show {name}"},
     {EVENT_RECIPE_WITHDRAWN, .text = "withdrew the recipe {name}"},
 
     /* Serving. Tally deploys nothing itself, so most of these are only recorded. */
     {EVENT_ENVIRONMENT_REGISTERED, .text = "registered the environment {name}",
-     .next = "tally endpoint register --endpoint=NAME --environment={name} --kind=KIND"},
+     .next = "tally endpoint register NAME --environment={name} --kind=KIND"},
     {EVENT_ENDPOINT_REGISTERED, .text = "registered the endpoint {name} in {environment}",
      .next = "tally deploy start MODEL/VERSION --endpoint={name}"},
     {EVENT_ALIAS_SET, .text = "pointed the alias {alias} at {version}[ in {environment}]"},
     {EVENT_ALIAS_REMOVED,
      .text = "removed the alias {alias} of the model {name}[ in {environment}]"},
     {EVENT_DEPLOYMENT_STARTED,
-     .text = "recorded the start of a deployment of {version} to the endpoint {name}"},
+     .text = "recorded the start of a deployment of {version} to the endpoint {name}",
+     .next = "once the endpoint serves it, run: tally deploy activate {name} --root=DIR"},
     {EVENT_DEPLOYMENT_ACTIVATED, .when = "live",
      .text = "recorded that {live} is live at the endpoint {name}"},
     {EVENT_DEPLOYMENT_ACTIVATED,
@@ -184,7 +201,8 @@ static const struct phrase_row rows[] = {
 
     /* Findings and corrections. */
     {EVENT_VERSION_DEPRECATED, .text = "deprecated {subject}[ in favour of {successor}]"},
-    {EVENT_VERSION_QUARANTINED, .text = "quarantined {subject}"},
+    {EVENT_VERSION_QUARANTINED, .text = "quarantined {subject}",
+     .next = TO_RELEASE("release {subject}")},
     {EVENT_VERSION_RELEASED, .text = "released {subject} from one quarantine"},
     {EVENT_VERSION_REVOKED, .text = "revoked {subject}", .next = see_status},
     {EVENT_VERSION_RETIRED, .text = "retired {subject}", .next = see_status},
@@ -205,21 +223,28 @@ static const struct phrase_row rows[] = {
     {EVENT_ANNOTATION_ADDED, .text = "added a note to {subject}"},
 
     /* Incidents and emergencies. */
-    {EVENT_INCIDENT_OPENED, .text = "opened the incident {name}[ about {about}]"},
+    {EVENT_INCIDENT_OPENED, .text = "opened the incident {name}[ about {about}]",
+     .next = "when it is resolved, run: tally incident close {name} --resolution=RESOLUTION "
+             "--report=FILE"},
     {EVENT_INCIDENT_UPDATED, .text = "updated the incident {name}"},
     {EVENT_INCIDENT_CLOSED, .text = "closed the incident {name}"},
     {EVENT_BREAKGLASS_OPENED,
      .text =
-         "opened an emergency for the incident {name} in {environment}[, until {expires_ms}]"},
+         "opened an emergency for the incident {name} in {environment}[, until {expires_ms}]",
+     .next = "give --emergency={name} to the permitted commands, and then run: tally "
+             "breakglass close {name}"},
     {EVENT_BREAKGLASS_CLOSED, .text = "closed the emergency of the incident {name}",
-     .next = "somebody else reviews it: tally breakglass review --incident={name} "
-             "--finding=WORD --report=FILE"},
+     .next = "somebody else reviews it: tally breakglass review {name} "
+             "--finding=FINDING --report=FILE"},
     {EVENT_BREAKGLASS_REVIEWED, .text = "reviewed the emergency of the incident {name}"},
 
     /* Retention. */
-    {EVENT_ERASURE_REQUESTED, .text = "requested the erasure of documents about {subject}"},
+    {EVENT_ERASURE_REQUESTED, .text = "requested the erasure of documents about {subject}",
+     .next = "destroy your own copies and their salts, and then run: tally erase execute "
+             "--subject={subject} --method=destroyed --with=PERSON,PERSON"},
     {EVENT_ERASURE_EXECUTED, .text = "recorded the erasure of documents about {subject}"},
-    {EVENT_HOLD_PLACED, .text = "placed the legal hold {name}[ on {scope}][ until {until_ms}]"},
+    {EVENT_HOLD_PLACED, .text = "placed the legal hold {name}[ on {scope}][ until {until_ms}]",
+     .next = "to end the hold, run: tally hold release {name} --order=FILE --with=PERSON"},
     {EVENT_HOLD_RELEASED, .text = "released the legal hold {name}"},
     {EVENT_RETENTION_SET, .text = "set a retention period for {subject}"},
 };
@@ -274,6 +299,7 @@ static json_t *values_of(const struct event *event, const struct event_referents
         out_set_text(values, "answered", event_type_name(referents->answered->type));
         out_set_text(values, "environment", referents->answered->environment);
     }
+    if (event_is_hosted(event)) out_set_text(values, "hosted", event->hosted);
     if (event->type == EVENT_LEDGER_MEMBER_CHANGED)
         out_set_text(values, "member", event->member_changed->member.name);
     if (event->type == EVENT_KEY_REVOKED && event->key_revoked.compromised)

@@ -132,8 +132,8 @@ static enum tally_err tell_dry_run(struct submit *submit, const struct tally_ask
         json_decref(object);
     } else {
         if (result->outcome.allowed) summarise_dry_run(submit, &result->outcome);
-        out_line(output, "event", "%s of %s by %s", type, event->subject,
-                 out_actor(event->actor));
+        out_detail(output, "event", "%s of %s by %s", type, event->subject,
+                   out_actor(event->actor));
         err = preview_print(output, &preview);
         if (result->outcome.allowed) declaration_print(output, submit->client, event);
         if (result->outcome.allowed) still_running_print(submit, result);

@@ -37,6 +37,7 @@
 #include "submit/companion_stops.h"
 #include "submit/data_users.h"
 #include "submit/declaration.h"
+#include "submit/event_phrase.h"
 #include "submit/still_running.h"
 #include "submit/summary.h"
 
@@ -320,6 +321,17 @@ bool submit_lost_race(struct submit *submit, const struct tally_outcome *outcome
 
 /* ---- printing and storing ---- */
 
+static void put_next(json_t *object, const struct submit *submit)
+{
+    struct region *region = region_open();
+    const struct event_phrase phrase =
+        event_phrase_of(&submit->pending.event, &(struct event_referents){0}, region);
+
+    out_set_text(object, "next",
+                 text_or_null(submit->next) != NULL ? submit->next : phrase.next);
+    region_close(region);
+}
+
 static enum tally_err print_json(struct submit *submit, const struct tally_outcome *outcome)
 {
     json_t *object = json_pack(
@@ -341,7 +353,7 @@ static enum tally_err print_json(struct submit *submit, const struct tally_outco
     if (submit->pending.event.type == EVENT_ERASURE_EXECUTED)
         out_put(object, "documents_deleted", out_json_number(submit->deleted));
     (void)json_object_set(object, "effects", submit->effects);
-    if (outcome->allowed) out_set_text(object, "next", submit->next);
+    if (outcome->allowed) put_next(object, submit);
     if (outcome->allowed) declaration_add_json(object, submit->client, &submit->pending.event);
     if (outcome->allowed) still_running_add_json(object, submit, NULL);
     if (outcome->allowed) data_users_add_json(object, submit);
@@ -371,18 +383,20 @@ static const char *verification_text(const struct submit *submit)
     return submit->has_trust ? "verified" : "not verified (no --trust)";
 }
 
-/* Scripts read the line that begins with "record". */
+/* Scripts read the line that begins with "record", so only a terminal can do without it. */
 static void print_record(struct submit *submit, const struct tally_outcome *outcome,
                          const char *decision)
 {
-    FILE *out = submit->output->out;
+    struct output *output = submit->output;
+    const bool is_verified = submit->has_trust && !submit->unwitnessed;
 
     submit_print_details(submit);
-    (void)fprintf(out, "record %llu at %s: %s%s\n", (unsigned long long)outcome->index,
-                  OUT_TIME_MS(outcome->time_ms), decision,
-                  outcome->repeated ? " (already recorded earlier)" : "");
-    if (submit->out != NULL)
-        (void)fprintf(out, "receipt in %s, %s\n", submit->out, verification_text(submit));
+    if (output->verbose || !outcome->allowed || isatty(fileno(output->out)) != 1)
+        out_line(output, NULL, "record %llu at %s: %s%s", (unsigned long long)outcome->index,
+                 OUT_TIME_MS(outcome->time_ms), decision,
+                 outcome->repeated ? " (already recorded earlier)" : "");
+    if (submit->out != NULL && (output->verbose || !is_verified))
+        out_line(output, NULL, "receipt in %s, %s", submit->out, verification_text(submit));
 }
 
 static void print_sequel(const struct submit *submit, const struct summary *summary)
@@ -398,7 +412,6 @@ static void print_sequel(const struct submit *submit, const struct summary *summ
     if (summary->restored != NULL)
         out_line(output, "restored", "%s at %s", summary->restored,
                  submit->pending.event.subject);
-    if (summary->next != NULL) out_line(output, "next", "%s", summary->next);
 }
 
 static void print_allowed(struct submit *submit, const struct tally_outcome *outcome)
@@ -416,6 +429,7 @@ static void print_allowed(struct submit *submit, const struct tally_outcome *out
     declaration_print(submit->output, submit->client, &submit->pending.event);
     still_running_print(submit, NULL);
     data_users_print(submit);
+    if (!submit->quiet && summary.next != NULL) out_next(submit->output, "%s", summary.next);
     region_close(region);
 }
 

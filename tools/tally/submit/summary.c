@@ -302,16 +302,9 @@ static const char *add_state(struct text *text, struct inquiry *inquiry, const c
         return next;
     }
     if (put_state(text, inquiry, row))
-        return region_printf(region, "tally show %s gives the cause and what to do", version);
+        return region_printf(region, "see the cause and what to do: tally show %s", version);
     if (next != NULL || !row->precedes_approval || !only_lacks_approval(inquiry)) return next;
-    if (inquiry->event->type != EVENT_VERSION_REGISTERED)
-        return region_printf(region, "tally show %s lists what an approval still needs",
-                             version);
-    return region_printf(region,
-                         "see what an approval needs with 'tally show %s', then run: tally "
-                         "request %s --environment=%s",
-                         version, version,
-                         inquiry->environments_count == 1 ? inquiry->environments[0] : "NAME");
+    return region_printf(region, "see what an approval needs: tally show %s", version);
 }
 
 /* ---- summaries ---- */

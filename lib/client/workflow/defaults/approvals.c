@@ -285,23 +285,31 @@ static enum tally_err set_bound(struct workflow_run *run, const uint8_t manifest
 
 /* ---- requesting approval ----------------------------------------------------------------- */
 
-/* Suggest the next step, given the number of missing approvals. */
-static void suggest_next_step(struct workflow_run *run, const char *environment,
+/* Does the row lack anything but votes? The votes are taken for one requirement. */
+static bool lacks_more_than_votes(const struct tally_approval *row)
+{
+    size_t lacking = 0;
+
+    for (size_t i = 0; i < row->demands_count; i++)
+        if (row->demands[i].lacks[0] != '\0') lacking++;
+    return lacking > (row->votes_missing > 0 ? 1U : 0U);
+}
+
+/* Suggest the next step, given the number of votes that will be missing after the event. */
+static void suggest_next_step(struct workflow_run *run, const struct tally_approval *row,
                               uint32_t missing)
 {
+    struct text next = text_begin(run->next, sizeof run->next);
     char version[LIMIT_SUBJECT_SIZE + 1];
 
     (void)find_short_version(run->subject, version);
-    if (missing == 0)
-        (void)snprintf(run->next, sizeof run->next,
-                       "tally promote %s --environment=%s, once the policy's other "
-                       "requirements are met",
-                       version, environment);
+    if (missing > 0)
+        text_put(&next, "%u %s missing, so an approver reviews it: tally pending %s", missing,
+                 missing == 1 ? "approval is" : "approvals are", version);
+    else if (lacks_more_than_votes(row))
+        text_put(&next, "see what its promotion still needs: tally pending %s", version);
     else
-        (void)snprintf(run->next, sizeof run->next,
-                       "%u approval%s missing; an approver can review the request with 'tally "
-                       "pending' and then run: tally approve %s --environment=%s",
-                       missing, missing == 1 ? " is" : "s are", version, environment);
+        text_put(&next, "tally promote %s --environment=%s", version, row->environment);
 }
 
 /* Refer to the change request of --change, which must be about the version's model. */
@@ -358,9 +366,10 @@ enum tally_err find_request(struct workflow_run *run)
     if (err == TALLY_OK && !is_none(open->request) && open->stuck[0] == '\0')
         err = find_level(run, &level);
     if (err != TALLY_OK) return err;
-    suggest_next_step(run, environment,
-                      level_has(level, FEATURE_ONE_OPEN_REQUEST) ? open->votes_missing
-                                                                 : row->votes_needed);
+    if (level_has(level, FEATURE_ONE_OPEN_REQUEST))
+        suggest_next_step(run, open, open->votes_missing);
+    else
+        suggest_next_step(run, row, row->votes_needed);
     warn_of_unreadable(run, change);
     return TALLY_OK;
 }
@@ -487,7 +496,7 @@ enum tally_err find_approved(struct workflow_run *run)
             context_note(
                 run->context,
                 "you have already voted for this request, and each person counts once");
-    suggest_next_step(run, row->environment, row->votes_missing_then);
+    suggest_next_step(run, row, row->votes_missing_then);
     return TALLY_OK;
 }
 

@@ -86,12 +86,13 @@ static void print_signatures(struct cli *cli, const struct source *source)
     }
     for (uint32_t i = 0; i < source->trust->witnesses_count; i++) {
         if ((source->found.witnesses >> i & 1) != 0)
-            cli_line(cli, "cosigned", "by %s at %s", source->trust->witnesses[i].name,
-                     OUT_TIME_S(source->found.times_s[i]));
+            cli_detail(cli, "cosigned", "by %s at %s", source->trust->witnesses[i].name,
+                       OUT_TIME_S(source->found.times_s[i]));
     }
-    cli_line(cli, "checkpoint", "%s",
-             source->found.unwitnessed ? SOURCE_UNWITNESSED
-                                       : "its signatures satisfy the trust file");
+    if (source->found.unwitnessed)
+        cli_line(cli, "checkpoint", "%s", SOURCE_UNWITNESSED);
+    else
+        cli_detail(cli, "checkpoint", "its signatures satisfy the trust file");
 }
 
 static void print_text(struct cli *cli, const struct source *source,
@@ -99,31 +100,32 @@ static void print_text(struct cli *cli, const struct source *source,
 {
     const struct checkpoint *checkpoint = &source->checkpoint.checkpoint;
 
-    cli_line(cli, "ledger", "%.*s", (int)checkpoint->origin.size,
-             (const char *)checkpoint->origin.data);
+    cli_detail(cli, "ledger", "%.*s", (int)checkpoint->origin.size,
+               (const char *)checkpoint->origin.data);
     if (result->resumed > 0)
         cli_line(cli, "saved",
                  "%llu records were verified earlier, and not read again; the counts omit them",
                  (unsigned long long)result->resumed);
-    cli_line(cli, "records", "%llu: %llu events (%llu allowed, %llu denied), %llu void",
+    cli_line(cli, "records",
+             "%llu: %llu events (%llu allowed, %llu denied), %llu void; the newest is dated %s",
              (unsigned long long)(result->size - result->resumed),
              (unsigned long long)result->events, (unsigned long long)result->allowed,
-             (unsigned long long)result->denied, (unsigned long long)result->voids);
-    cli_line(cli, "newest", "record dated %s", OUT_TIME_MS(seen->newest_ms));
+             (unsigned long long)result->denied, (unsigned long long)result->voids,
+             OUT_TIME_MS(seen->newest_ms));
     if (cli->output->unconfirmed != NULL)
         cli_line(cli, "", "newer records may exist, because %s", cli->output->unconfirmed);
     recoveries_print(cli->output->out, &seen->recoveries);
     cli_line(cli, "root", "%s", OUT_HEX(result->root.bytes));
-    cli_line(cli, "verified", "%llu signatures, and every decision by replay from %s",
-             (unsigned long long)result->signatures,
-             result->resumed > 0 ? "the saved state" : "genesis");
+    cli_detail(cli, "verified", "%llu signatures, and every decision by replay from %s",
+               (unsigned long long)result->signatures,
+               result->resumed > 0 ? "the saved state" : "genesis");
     if (result->cut > 0)
         cli_line(cli, "",
                  "%llu denied events are stored truncated, so their decisions were only partly "
                  "checked",
                  (unsigned long long)result->cut);
-    cli_line(cli, "speed", "%.0f events/s with %u threads, %.1f s", rate_of(result),
-             (unsigned)options_threads(cli), result->seconds);
+    cli_detail(cli, "speed", "%.0f events/s with %u threads, %.1f s", rate_of(result),
+               (unsigned)options_threads(cli), result->seconds);
     print_signatures(cli, source);
     if (seen->is_snapshot) snapshot_manifest_print(cli->output, &seen->manifest);
     waiting_state_print(cli->output, seen->waiting);

@@ -82,7 +82,7 @@ void attest_check_complete(struct cli *cli, const struct data_check *check,
     submit->next = region_printf(
         cli->region,
         "the failure stops no approved version; to stop those that use the data, run: tally "
-        "dataset quarantine --dataset=%s --cause=quality",
+        "dataset quarantine %s --cause=quality",
         text_last_segment(cli_text(cli, "subject")));
 }
 
@@ -105,9 +105,9 @@ void attest_check_print(struct output *output, const struct data_check *check,
     const char *failures[FAILURES_MAX];
     const size_t failures_count = name_failures(check, failures);
 
-    out_line(output, "check", "%s, by %s", names->current, check->tool);
+    out_detail(output, "check", "%s, by %s", names->current, check->tool);
     if (check->why == NULL)
-        out_line(output, "result", "%s", results[check->result].word);
+        out_detail(output, "result", "%s", results[check->result].word);
     else
         out_line(output, "result", "%s: %s", results[check->result].word, check->why);
     out_line(output, "tests",
@@ -118,7 +118,7 @@ void attest_check_print(struct output *output, const struct data_check *check,
     for (size_t i = 0; i < names->repeated.count; i++)
         out_line(output, "repeats", "the tests that failed in the check %s",
                  names->repeated.items[i]);
-    out_line(output, "unchecked", "whether the tests ran on the files of this data set");
+    out_detail(output, "unchecked", "whether the tests ran on the files of this data set");
 }
 
 void attest_check_put_json(json_t *object, const struct data_check *check,

@@ -92,7 +92,7 @@ static void print_signature(struct output *output, const struct attest_found *fo
     const struct dsse_result *result = &found->result;
 
     if (found->verdict == ATTEST_UNSIGNED) {
-        out_line(output, "signature", "none: the document is unsigned");
+        out_detail(output, "signature", "none: the document is unsigned");
     } else if (found->verdict == ATTEST_FAILED) {
         out_line(output, "signature", "does not verify with %s: %s", found->trust_option,
                  found->why.text);
@@ -132,22 +132,23 @@ static void print_result(struct output *output, const void *details)
 {
     const struct attest_found *found = details;
 
-    out_line(output, "kind", "%s", attest_kind_word(found->view.kind));
+    out_detail(output, "kind", "%s", attest_kind_word(found->view.kind));
     if (found->view.statement.predicate[0] != '\0')
-        out_line(output, "predicate", "%s", found->view.statement.predicate);
-    out_line(output, "digest", "%s", OUT_HEX(found->view.digest.bytes));
+        out_detail(output, "predicate", "%s", found->view.statement.predicate);
+    out_detail(output, "digest", "%s", OUT_HEX(found->view.digest.bytes));
     if (is_check(found)) {
         attest_check_print(output, &found->check, &found->names);
         return;
     }
-    out_line(output, "verdict", "%s", verdicts[found->verdict].word);
+    if (output->verbose || found->verdict != ATTEST_UNSIGNED) /* the first line says that */
+        out_line(output, "verdict", "%s", verdicts[found->verdict].word);
     print_signature(output, found);
     print_files(output, found);
-    out_line(output, "unchecked", "%s",
-             found->verdict == ATTEST_UNSIGNED
-                 ? "whether the document's claims are true"
-                 : "whether the document's claims are true; key revocation; timestamps and "
-                   "transparency log entries in the bundle");
+    out_detail(output, "unchecked", "%s",
+               found->verdict == ATTEST_UNSIGNED
+                   ? "whether the document's claims are true"
+                   : "whether the document's claims are true; key revocation; timestamps and "
+                     "transparency log entries in the bundle");
 }
 
 /* Prints a note for each of the first 10 files that do not match the statement. */
@@ -737,7 +738,9 @@ const struct cli_command command_attest = {
         "Expectations. The command records that the check passed, failed or was inconclusive, "
         "and the exit status is 0 for all three. After a failure it names the versions that "
         "use the data. A failure stops none of them; 'tally dataset quarantine' does. A "
-        "pass ends a failure only if it ran the failed tests on the same data.\n\n"
+        "pass ends a failure only if it ran the failed tests on the same data. The command "
+        "cannot "
+        "check that the tests ran on the data set's files.\n\n"
         "With --dir, the command compares the files that the statement lists with DIR. It "
         "supports SHA-2, SHA-3, BLAKE2 and BLAKE3 digests, of whole files or of pieces. DIR "
         "must be the artifact that was registered for the subject. The attestation is refused "

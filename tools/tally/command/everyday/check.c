@@ -341,7 +341,7 @@ static enum tally_err print_answer(const struct check *check)
                          !cli_flag(cli, "quiet") && !question_is_hosted(&check->question);
     struct answer_extras extras = {.base_by_name = check->question.base_name[0] != '\0',
                                    .has_cache = check->gate.cache != NULL,
-                                   .verbose = cli->output->verbose,
+                                   .names_environment = cli_flag(cli, "environment"),
                                    .files = &artifact->manifest,
                                    .base_files = &check->question.base.manifest};
 

@@ -15,8 +15,7 @@ static void print_answer(const struct followed *followed,
                          const struct tally_gate_result *result)
 {
     struct cli *cli = followed->check->cli;
-    const struct answer_extras extras = {.has_cache = followed->check->gate.cache != NULL,
-                                         .verbose = cli->output->verbose};
+    const struct answer_extras extras = {.has_cache = followed->check->gate.cache != NULL};
 
     if (answer_print(cli->output, result, &extras) != TALLY_OK)
         cli_note(cli, "the answer is: %s", tally_err_text(result->answer->check.answer));

@@ -46,12 +46,6 @@ void offboard_tell_remaining(struct cli *cli, struct tally_client *client, const
         tell(cli, "",
              "reading is not restricted, so anyone who reaches a node still reads the ledger");
     for (size_t i = 0; i < found.count; i++) tell(cli, "", found.items[i].text);
-    tell(
-        cli, "",
-        region_printf(cli->region,
-                      "'tally principal offboard --principal=%s' revokes certificates, tokens, "
-                      "keys and roles",
-                      name));
     if (found.warning != NULL)
         tell(cli, "unchecked",
              region_printf(cli->region, "%s: %s", found.warning, found.command));
