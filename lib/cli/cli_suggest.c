@@ -31,7 +31,7 @@ static const struct meaning verbs[] = {
     {"disable block", "suspend,quarantine"},
     {"enable unblock", "reinstate,release"},
     {"edit change set", "update,export"},
-    {"list ls show get", "list,export,status"},
+    {"list ls show get", "list,export"},
 };
 
 static const char *meant_by(const struct meaning *table, size_t count, const char *word,
@@ -141,6 +141,7 @@ const char *cli_unknown(const char *first, const char *second, char to[OUTPUT_ME
         text_put(&text, "; did you mean 'tally %s'?", command->name);
         return to;
     }
+    if (cli_section_named(first) != NULL && !group) return to;
     for (size_t wanted = 0; wanted < UNLIKE && found == 0 && group == both; wanted++)
         for (size_t i = 0; (section = cli_section_at(i)) != NULL; i++)
             for (size_t n = 0; (command = cli_section_command(section, n)) != NULL; n++)

@@ -92,7 +92,7 @@ def environments():
     expect(USAGE, promote, "no request is open")
     expect(USAGE, f"{promote} --once", "no request is open")
     expect(0, "request scorer/1 --environment=production")
-    expect(USAGE, f"{promote} --recipe=r", "--environment is missing")
+    expect(USAGE, f"{promote} --recipe=r", "--environment=NAME is missing", "production, eu")
     for line in "ask scorer/1 --comment=Why?", "reject scorer/1 --cause=safety":
         expect(0, f"{line} --key=bob --dry-run", f"{only} production")
     expect(0, "approve scorer/1 --key=bob --json", f"{only} production")
