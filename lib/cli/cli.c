@@ -721,12 +721,11 @@ static enum tally_err run_parsed(struct cli *cli, int count, const char *const *
     return err;
 }
 
-static int run_command(const struct cli_command *command, int all_count,
+static int run_command(const struct cli_command *command, const char *name, int all_count,
                        const char *const *argv, FILE *out, FILE *err)
 {
     const int argc = own_words(command, all_count, argv);
-    struct output output = {
-        .out = out, .err = err, .command = command->name, .shorten = shorten_values};
+    struct output output = {.out = out, .err = err, .command = name, .shorten = shorten_values};
     struct cli cli = {.output = &output, .command = command};
     struct poptOption table[TABLE_ROWS];
     struct texts texts = {0};
@@ -826,5 +825,7 @@ int cli_main(int argc, const char *const *argv, FILE *out, FILE *err)
         return 0;
     if (command == NULL)
         return usage(&unknown, "%s", cli_unknown(argv[1], argc > 2 ? argv[2] : NULL, why));
-    return run_command(command, argc - 1 - words, argv + 1 + words, out, err);
+    const char *name = text_same(argv[1], "whoami") ? argv[1] : command->name;
+
+    return run_command(command, name, argc - 1 - words, argv + 1 + words, out, err);
 }

@@ -22,20 +22,23 @@ static const struct cli_section sections[] = {
      "log, verify, audit"},
     {"models", "List, show, import and register models and inputs",
      "list, show, import, "
-     "model create, model update, model archive, base register, dataset register, "
+     "model create, model update, model archive, base register, base list, "
+     "dataset register, dataset list, "
      "code register, adapter show, adapter root, change request, run start, run complete, "
      "run fail"},
     {"review", "Review versions and their evidence",
      "diff, console, evaluate retract, assess, attest, annotate, ask, answer, reject, "
      "withdraw"},
     {"deployment", "Deploy and monitor",
-     "environment register, endpoint register, deploy start, deploy activate, deploy fail, "
+     "environment register, environment list, "
+     "endpoint register, endpoint list, deploy start, deploy activate, deploy fail, "
      "deploy rollback, deploy retire, alias set, alias remove, observe, monitor, anchor"},
     {"blocking", "Quarantine, retire, or take back a wrong registration",
      "quarantine, release, deprecate, retire, base status, dataset quarantine, "
      "dataset release, dataset withdraw, override, correct, retract"},
     {"incidents", "Handle incidents and emergencies",
-     "incident open, incident update, incident close, breakglass open, breakglass close, "
+     "incident open, incident update, incident close, incident list, "
+     "breakglass open, breakglass close, "
      "breakglass review, enforcement, notify"},
     {"documents", "Read, retain and erase documents",
      "documents get, documents check, documents add, documents upload, documents restore, "
@@ -51,7 +54,7 @@ static const struct cli_section sections[] = {
      "report statement"},
     {"people", "Add and remove people, services, keys and roles",
      "invite, join, context, keygen, key passphrase, principal onboard, "
-     "principal register, principal update, principal name, "
+     "principal list, principal register, principal update, principal name, "
      "principal suspend, principal reinstate, principal offboard, "
      "organisation register, key invite, key show, "
      "key enrol, key rotate, key revoke, role grant, role revoke, delegation grant, "

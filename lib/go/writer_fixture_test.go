@@ -87,7 +87,8 @@ func (f *fixture) adapter(version string) Registration {
 
 func (f *fixture) wantRecords(t *testing.T, subject string, want int) {
 	t.Helper()
-	if got := strings.Count(f.Run(t, "log", "--fresh", "--json", "--subject="+subject), "\n"); got != want {
+	log := f.Run(t, "log", "--fresh") // --subject would refuse a subject without records
+	if got := strings.Count(log, " "+subject+" by ") + strings.Count(log, " "+subject+"/"); got != want {
 		t.Errorf("%s has %d records, want %d", subject, got, want)
 	}
 }

@@ -75,4 +75,4 @@ def compare_with_command(cluster: Cluster, version: str, folder: Path) -> None:
 
 def registrations(cluster, subject):
     """The number of records about a version."""
-    return len(cluster.tally("log", "--fresh", "--json", "--subject=" + subject).out.splitlines())
+    return cluster.tally("log", "--fresh", "--subject=model").out.count(f" {subject} by ")

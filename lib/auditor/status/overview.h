@@ -91,11 +91,37 @@ bool overview_may_run(const struct overview_entry *entry);
 /* Returns the static name of the duty's event type, or "" if this program does not know it. */
 const char *overview_duty_event(const struct overview_duty *duty);
 
+/* ---- overview_artifacts.c ---- */
+
+/* The entries of one artifact at one endpoint or alias, which all have the same answer. */
+struct overview_artifact {
+    const struct overview_entry *first;
+    const struct overview_entry *deployed;  /* the deployment or the alias, or NULL */
+    const struct overview_entry **replicas; /* the observations */
+    size_t replicas_count;
+    struct confirmation confirmation; /* of them all */
+};
+struct overview_artifacts {
+    MAP_OF(struct overview_artifact) by_key; /* in the order of their first entries */
+};
+
+struct overview_artifacts overview_artifacts_of(const struct overview_serving *serving,
+                                                struct region *region);
+/* Returns MODEL/VERSION, or the manifest root of an artifact that is no version. */
+const char *overview_artifact_name(const struct overview_artifact *artifact,
+                                   struct region *region);
+/* Prints a line for each artifact, with the state of its gates. */
+void overview_print_artifacts(struct output *output, const struct overview_serving *serving,
+                              struct region *region);
+
 /* ---- overview_gates.c ---- */
 
+/* Returns the state of the gate that an observation reports. */
+enum gate_state overview_gate_state(const struct overview_entry *entry, uint64_t now_ms);
 /* Adds the state of the gates, in the region, if the claims are known. */
 void overview_add_gates(struct overview_serving *serving, struct region *region);
-/* Prints the `max` weakest endpoints and as many ungated versions of each; counts the rest. */
+/* Prints the `max` weakest endpoints and as many ungated versions of each; counts the rest.
+ * If `max` is 0, it only says so if the feature level has no gates' states. */
 void overview_print_gates(struct output *output, const struct overview_serving *serving,
                           uint32_t max);
 
@@ -112,7 +138,9 @@ struct json_t *overview_json(const struct overview_serving *serving,
     "find out whether each replica still runs, and record one that is gone with 'tally "       \
     "observe --endpoint=NAME --replica=NAME --stopped'"
 
-/* Prints the entries as the command's result. */
+/* Prints the lines below a yes or a no: its reason, its warnings and its end. */
+void overview_print_answer(struct output *output, const struct tally_answer *answer);
+/* Prints every entry and the gates of every endpoint, for --verbose. */
 void overview_print(struct output *output, const struct overview_serving *serving);
 /* Print the notices, and what to do about the entries, on standard error. */
 void overview_print_notices(struct output *output, const struct overview_serving *serving,

@@ -28,6 +28,13 @@ struct gated_endpoint {
     MAP_OF(struct artifact) artifacts; /* by manifest root in hexadecimal */
 };
 
+/* The gate of a displaced observation no longer renews it. */
+enum gate_state overview_gate_state(const struct overview_entry *entry, uint64_t now_ms)
+{
+    if (text_same(entry->item.name, REPLICA_DISPLACED)) return GATE_STATE_NONE;
+    return gate_state_at(&entry->claim, now_ms);
+}
+
 static void add_entry(struct gated_endpoint *endpoint, const struct overview_entry *entry,
                       uint64_t now_ms, struct region *region)
 {
@@ -39,10 +46,7 @@ static void add_entry(struct gated_endpoint *endpoint, const struct overview_ent
     (void)REGION_MAP_PUT(region, &artifact->names, version[0] != '\0' ? version : root);
     if (item->how != TALLY_SERVING_OBSERVED) return;
     struct replica *replica = REGION_MAP_PUT(region, &endpoint->replicas, item->name);
-    /* The gate of a displaced observation no longer renews it. */
-    const enum gate_state state = text_same(item->name, REPLICA_DISPLACED)
-                                      ? GATE_STATE_NONE
-                                      : gate_state_at(&entry->claim, now_ms);
+    const enum gate_state state = overview_gate_state(entry, now_ms);
 
     if (state > replica->state) replica->state = state;
     if (state == GATE_STATE_NONE) return;
@@ -146,7 +150,6 @@ void overview_print_gates(struct output *output, const struct overview_serving *
         else
             others[gates->items[i].state]++;
     }
-    if (gates->count > max)
+    if (max > 0 && gates->count > max)
         out_line(output, "gate", "further endpoints: %s", gate_counts_text(others, counts));
-    out_line(output, "", "%s", GATE_COVERAGE_CAVEAT);
 }

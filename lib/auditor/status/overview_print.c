@@ -9,20 +9,22 @@
 
 /* ---- what serves ---- */
 
-static void print_entry(struct output *output, const struct overview_entry *entry)
+void overview_print_answer(struct output *output, const struct tally_answer *answer)
 {
-    const struct tally_answer *answer = entry->item.answer;
-    const bool may_run = overview_may_run(entry);
-
-    serving_print(output, may_run ? "yes" : "no", &entry->item);
-    if (!may_run) out_line(output, "", "%s", answer->check.why);
-    if (entry->confirmation.count > 0)
-        out_line(output, "", "%s", CONFIRMATION_TEXT(entry->confirmation));
+    if (answer->check.answer != TALLY_OK) out_line(output, "", "%s", answer->check.why);
     for (size_t i = 0; i < answer->warnings_count; i++)
         answer_print_warning(output, "", "but ", answer->warnings[i].type,
                              answer->warnings[i].text);
     if (answer->valid_until_ms != 0)
         out_line(output, "", "until %s", OUT_TIME_MS(answer->valid_until_ms));
+}
+
+static void print_entry(struct output *output, const struct overview_entry *entry)
+{
+    serving_print(output, overview_may_run(entry) ? "yes" : "no", &entry->item);
+    overview_print_answer(output, entry->item.answer);
+    if (entry->confirmation.count > 0)
+        out_line(output, "", "%s", CONFIRMATION_TEXT(entry->confirmation));
 }
 
 void overview_print(struct output *output, const struct overview_serving *serving)

@@ -1,6 +1,7 @@
 #include "auditor/status/staff.h"
 
 #include "base/count.h"
+#include "base/scoped.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/pubkey.h"
@@ -112,17 +113,21 @@ static const enum event_type all_types[] = {
     EVENT_KEY_ENROLLED,      EVENT_KEY_ROTATED,         EVENT_KEY_REVOKED,
     EVENT_ROLE_GRANTED,      EVENT_ROLE_REVOKED,        0};
 
+enum tally_err staff_add_history(struct staff *staff, const struct history *history)
+{
+    for (uint32_t i = 0; i < history->count; i++) TRY(take_event(staff, &history->events[i]));
+    return TALLY_OK;
+}
+
 static enum tally_err take_history(struct cluster cluster, const char *subject,
                                    const enum event_type *types, struct staff *staff,
                                    struct tally_diag *diag)
 {
     struct history history = {.count = 0};
-    enum tally_err err = history_read_types(cluster, subject, types,
-                                            region_arena(staff->region), &history, diag);
 
-    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++)
-        err = take_event(staff, &history.events[i]);
-    return err;
+    TRY(history_read_types(cluster, subject, types, region_arena(staff->region), &history,
+                           diag));
+    return staff_add_history(staff, &history);
 }
 
 enum tally_err staff_read(struct cluster cluster, struct region *region,

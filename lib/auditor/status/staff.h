@@ -38,6 +38,9 @@ TALLY_NODISCARD enum tally_err staff_read_one(struct cluster cluster, const char
                                               struct region *region,
                                               struct staff_principal *ret_principal,
                                               struct tally_diag *diag);
+/* Applies the events of a history to a staff whose `region` is set. It borrows them. */
+TALLY_NODISCARD enum tally_err staff_add_history(struct staff *staff,
+                                                 const struct history *history);
 bool staff_suspends(const struct staff *staff, const char *name);
 
 #endif

@@ -29,7 +29,7 @@ struct gate_state_words {
 };
 extern const struct gate_state_words gate_state_words[GATE_STATES];
 
-/* Whoever shows a state must also show this. */
+/* What a page, a report or a JSON result says beside the states. */
 #define GATE_COVERAGE_CAVEAT                                                                   \
     "These states are the gates' own claims. Ungated replicas, and gates that never had a "    \
     "yes, can be missing."

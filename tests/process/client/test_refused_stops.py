@@ -36,7 +36,7 @@ def respond(request: Message) -> Message:
 
 
 def is_open(name: str) -> bool:
-    return "incident.opened" in good("tally", "log", "--fresh", f"--subject=incident/{name}").out
+    return f"incident/{name} " in good("tally", "log", "--fresh", "--type=incident.opened").out
 
 
 def a_retry_is_unknown_before_it_is_refused(url: str) -> None:

@@ -219,8 +219,8 @@ def test_actor(log):
         check(good(*words, "--json").out.splitlines() == expected, f"seed {SEED}: {words} lists other records")
         listed = [int(line.split()[0]) for line in good(*words).out.splitlines()]
         check(listed == [json.loads(line)["index"] for line in expected], f"seed {SEED}: {words} prints other records")
-    unknown = good("tally", "log", "--actor=nobody")
-    check(not unknown.out and "principal/nobody is not registered" in unknown.err, unknown.text)
+    unknown = run("tally", "log", "--actor=nobody")
+    check(unknown.status == 7 and "principal/nobody is not registered" in unknown.err, unknown.text)
     check(run("tally", "log", "--actor=A B").status == 1, "an invalid name is accepted")
     check(
         run("tally", "log", "--actor=ada", "--complete", "--subject=model/scorer").status == 1,

@@ -38,7 +38,7 @@ def gate(endpoint: str, replica: str, mode: str, interval: str = "1d") -> Iterat
     cache = f"--cache=cache-{replica}", "--max-age=10m"
     command = ["env", f"TALLY_RENEW_WITHIN={interval}", "tally", "exec", *options, *cache, "one", "--", "cat"]
     with subprocess.Popen(command, stdin=subprocess.PIPE) as process:
-        until(lambda: f"at replica {replica}\n" in good("tally", "status").out, f"{replica} is observed")
+        until(lambda: f"at replica {replica}\n" in good("tally", "status", "--verbose").out, f"{replica} is observed")
         yield process
 
 
@@ -62,7 +62,7 @@ def status_shows_each() -> None:
     check(killed["weakest_replica"] == "dead" and killed["last_renewal"], f"the killed gate is not named: {killed}")
     text = good("tally", "status").out
     print(text)
-    for part in ("endpoint/bare  no gate known", "endpoint/open  fail-open", "1 overdue, 1 enforcing", "own claims"):
+    for part in ("endpoint/bare  no gate known", "endpoint/open  fail-open", "1 overdue, 1 enforcing"):
         check(part in text, f"the text lacks '{part}'")
     check("at replica dead" in text, "an overdue observation has ended")
 

@@ -320,17 +320,17 @@ START_TEST(status)
     approve();
     deploy("e");
     ask(0, "status");
-    cli_must_print("yes        endpoint/e  model/m/version/2  environment/production\n");
+    cli_must_print("yes        e  m/2  production  live");
     ask(0, "status --environment=staging");
     cli_must_say("nothing is live");
-    find_file("adapter/adapter_model.safetensors", "endpoint/e  model/m/version/2");
+    find_file("adapter/adapter_model.safetensors", "e  m/2");
     find_file("adapter/adapter_config.json", "");
     ask(TALLY_E_INVALID, "status --file=adapter/adapter_model.safetensors");
     cli_must_say("give the SHA-256 of each weights file");
     ask(TALLY_E_INVALID, "status --file=" HASH ",no-hash");
     cli_as("approver", 0, "revoke --version=m/2 --cause=safety --with=author");
     ask(TALLY_E_REVOKED, "status");
-    cli_must_print("no         endpoint/e  model/m/version/2  environment/production\n"
+    cli_must_print("no         e  m/2  production  live\n"
                    "           this artifact is revoked\n");
     cli_must_say("1 of 1 entries should not be serving");
     ask(TALLY_E_REVOKED, "status --json");

@@ -26,7 +26,7 @@ static void open_approved(uint32_t level)
 
 static void status_prints(const char *text)
 {
-    ck_assert_int_eq(cli_run("status --cluster=u"), 0);
+    ck_assert_int_eq(cli_run("status --verbose --cluster=u"), 0);
     cli_must_print(text);
 }
 

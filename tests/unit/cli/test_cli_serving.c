@@ -36,11 +36,11 @@ static const struct {
     const char *line, *printed;
 } ways[] = {
     {"deploy start --endpoint=e --version=m/2 --deployment=next",
-     "endpoint/e  model/m/version/2  environment/production  rollout\n"},
+     "e  m/2  production  rollout\n"},
     {"observe --endpoint=e --method=files --root=two",
-     "endpoint/e  model/m/version/2  environment/production  observed\n"},
+     "e  m/2  production  observed, last confirmed "},
     {"alias set --model=m --alias=champion --environment=production --version=m/2",
-     "alias champion  model/m/version/2  environment/production\n"},
+     "alias champion  m/2  production\n"},
 };
 enum { WAYS = sizeof ways / sizeof ways[0] };
 
@@ -118,8 +118,7 @@ START_TEST(many_versions_at_an_endpoint)
     hash_sha256(file.data, file.size, &digest);
     (void)snprintf(line, sizeof line, "status --file=%s", out_hex(digest.bytes, hex));
     cli_serving_ask(0, line);
-    ck_assert_str_eq(cli_run_out,
-                     "yes        endpoint/e  model/m/version/2  environment/production\n");
+    ck_assert_str_eq(cli_run_out, "yes        e  m/2  production  live\n");
     ck_assert_uint_eq(live(NULL).endpoints_count, 2);
     ck_assert_str_eq(live("endpoint/e").endpoints[0].version, "model/m/version/2");
     ck_assert_str_eq(live("endpoint/f").endpoints[0].deployment, "");

@@ -117,7 +117,6 @@ START_TEST(what_is_not_registered_is_an_error)
     ck_assert_int_eq(cli_run("list n --cluster=u"), TALLY_E_NOT_FOUND);
     ck_assert_int_eq(cli_run("list --environment=prod --cluster=u"), TALLY_E_NOT_FOUND);
     ck_assert_int_eq(cli_run("list m/1 --cluster=u"), TALLY_E_INVALID);
-    ck_assert_int_eq(cli_run("show m --cluster=u"), TALLY_E_INVALID);
     team_close();
 }
 END_TEST
@@ -240,13 +239,13 @@ END_TEST
 
 START_TEST(another_kind_of_subject_is_not_called_a_model)
 {
-    const char *const subjects[] = {"code/c", "principal/ria", "model/m"};
+    const char *const subjects[] = {"code/none", "principal/nobody", "model/n"};
 
     open_with_version(LEVEL_NEWEST);
     for (size_t i = 0; i < sizeof subjects / sizeof subjects[0]; i++) {
         char remedy[64];
 
-        (void)snprintf(remedy, sizeof remedy, "'tally get --subject=%s'", subjects[i]);
+        (void)snprintf(remedy, sizeof remedy, ": %s is not registered", subjects[i]);
         ck_assert_int_eq(cli_run("show %s --cluster=u", subjects[i]), TALLY_E_NOT_FOUND);
         ck_assert_msg(strstr(cli_run_err, remedy) != NULL, "%s", cli_run_err);
     }

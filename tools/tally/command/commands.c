@@ -38,6 +38,8 @@
     X(policy_export) \
     X(bench) X(cluster_add) X(cluster_promote) X(cluster_recover) X(cluster_remove) \
     X(cluster_move) X(cluster_status) X(cluster_transfer) X(cluster_upgrade) \
+    X(principal_list) X(base_list) X(dataset_list) X(environment_list) X(endpoint_list) \
+    X(incident_list) \
     X(cluster_watch) X(enforcement) X(sandbox_start) X(sandbox_stop) X(help) X(man) X(version) \
     X(completion)
 /* clang-format on */

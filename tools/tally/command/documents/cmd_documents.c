@@ -721,7 +721,10 @@ static enum tally_err run_get(struct cli *cli)
 
     if (!bytes_unhex(hex, strlen(hex), hash.bytes, sizeof hash.bytes))
         return cli_invalid(
-            cli, "'%.200s' is not the hash of a document (64 lower-case hex digits)", hex);
+            cli,
+            "'%.200s' is not the hash of a document (64 lower-case hex digits); a store finds "
+            "a document only by its whole hash, which 'tally log --json' prints",
+            hex);
     enum tally_err err = open_store_offline(cli, &store);
 
     if (err != TALLY_OK) return err;

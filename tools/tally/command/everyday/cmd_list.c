@@ -12,6 +12,7 @@
 #include "client/workflow/workflow.h"
 #include "command/options.h"
 #include "command/rehearsed.h"
+#include "command/subjects/known.h"
 
 enum { SCREEN_ROWS = 20 }; /* the rows that a terminal gets without --all */
 
@@ -240,9 +241,8 @@ static void print_list(struct cli *cli, const struct catalog *catalog)
         out_table(cli->output, NULL, table);
     }
     (void)fflush(cli->output->out);
-    if (rows.count > 0)
-        cli_note(cli, "this list is unverified; 'tally show MODEL/VERSION' checks one version");
-    else if (models)
+    if (rows.count > 0) return;
+    if (models)
         cli_note(cli, "there is no model; add one with 'tally model create'");
     else if (catalog->versions.map.count > 0)
         cli_note(cli, "every version of the model is retracted; add one with 'tally register'");
@@ -252,13 +252,17 @@ static void print_list(struct cli *cli, const struct catalog *catalog)
 
 /* ---- the command ---- */
 
-static enum tally_err list(struct cli *cli, const void *query, bool is_rehearsal)
+static enum tally_err list(struct cli *cli, const void *context, bool is_rehearsal)
 {
+    const struct catalog_query *query = context;
     struct tally_diag diag = {""};
     struct catalog catalog;
     const enum tally_err err =
         catalog_read(cli->cluster, query, region_arena(cli->region), &catalog, &diag);
 
+    if (err == TALLY_E_NOT_FOUND && !is_rehearsal && query->subject != NULL &&
+        catalog.models.map.count == 0)
+        return known_refuse(cli, query->subject);
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     if (is_rehearsal) return TALLY_OK;
     if (cli_flag(cli, "json")) return out_json(cli->output, catalog_json(&catalog));
@@ -313,7 +317,7 @@ const struct cli_command command_list = {
         "means that the version may run. A version that only gates report is 'observed', or "
         "'overdue' if they have all missed two renewals. Retracted versions are left out. The "
         "output is an "
-        "unverified response from one node.\n\n"
+        "unverified response from one node; 'tally show MODEL/VERSION' checks one version.\n\n"
         "At a terminal, the totals come first, and then the rows with a serving version that "
         "must stop. A pipe gets only the table, with every row.",
     .examples = "tally list\ntally list credit-scorer",

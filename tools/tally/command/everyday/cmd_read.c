@@ -6,25 +6,32 @@
  * otherwise. `log` fetches the next page on a second thread while it prints one, so it must
  * wait for that thread before it uses the client itself. */
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 #include <tally/status.h>
 #include <unistd.h>
 
 #include "auditor/log/confirm.h"
 #include "auditor/log/recoveries.h"
+#include "auditor/report/moment.h"
 #include "auditor/review/subject_state.h"
 #include "auditor/status/answer.h"
 #include "auditor/status/denial.h"
 #include "auditor/status/service_reader.h"
+#include "base/os/clock.h"
 #include "base/pool.h"
+#include "base/scoped.h"
+#include "base/text/duration.h"
 #include "base/text/text.h"
 #include "client/workflow/workflow.h"
 #include "command/options.h"
+#include "command/subjects/known.h"
 #include "formats/event/event_types.h"
 #include "formats/record/record.h"
 #include "formats/record/record_json.h"
 #include "governance/rule_table/rules.h"
 #include "ledger/views/service_words.h"
+#include "output/likeness.h"
 
 /* ---- the connection -------------------------------------------------------------------- */
 
@@ -40,6 +47,7 @@ struct record_reader {
     /* Names the versions of deployment events, unless its `region` is NULL. */
     struct service_reader service;
     char actor[LIMIT_SUBJECT_SIZE + 1]; /* of --actor, as principal/<id>; or "" */
+    const char *subject;                /* of --subject, in its full form; or NULL */
 };
 
 enum { TEXT_SIZE = 2048 };
@@ -83,7 +91,7 @@ static void restart_service(struct record_reader *reader)
 {
     struct cli *cli = reader->cli;
 
-    if (text_is_below(cli_text_or(cli, "subject", ""), "endpoint") ||
+    if ((reader->subject != NULL && text_is_below(reader->subject, "endpoint")) ||
         text_begins(cli_text_or(cli, "type", ""), "deployment."))
         reader->service =
             (struct service_reader){.cluster = cli->cluster, .region = cli->region};
@@ -201,6 +209,7 @@ static enum tally_err get_subject(struct record_reader *reader)
     struct tally_diag diag = {""};
 
     confirm_reads(reader);
+    TRY(known_find(cli, subject, false, &subject));
     enum tally_err err = cluster_calls->subject(reader->client, subject, &result, &diag);
 
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
@@ -228,7 +237,10 @@ static enum tally_err get_record(struct record_reader *reader)
     uint8_t hash[TALLY_HASH_BYTES];
 
     if (event != NULL && !bytes_unhex(event, strlen(event), hash, sizeof hash))
-        return cli_invalid(cli, "--event=%s is not 64 lower-case hex digits", event);
+        return cli_invalid(cli,
+                           "--event=%s is not 64 lower-case hex digits; a node finds an event "
+                           "only by its whole hash, which 'tally log --json' prints",
+                           event);
     enum tally_err err = ask_record(reader, event == NULL ? NULL : hash, &result, &diag);
     if (err == TALLY_E_NOT_FOUND) { /* only a record's absence can be out of date */
         confirm_reads(reader);
@@ -265,8 +277,9 @@ static const struct cli_exit read_exits[] = {
     {TALLY_E_TIMEOUT, "no node answered in time"},
 };
 static const struct cli_exit log_exits[] = {
-    {TALLY_E_INVALID,
-     "the options conflict; or, with --complete, the subject is missing or invalid"},
+    {TALLY_E_INVALID, "the options conflict, or a name is invalid or ambiguous; or, with "
+                      "--complete, the subject is missing or invalid"},
+    {TALLY_E_NOT_FOUND, "the subject or the actor is not registered, and has no record"},
     {TALLY_E_PROOF, "with --complete: a record is missing or was altered"},
     {TALLY_E_TIMEOUT, "no node answered in time"},
     {TALLY_E_STALE, "the node was replaced in a recovery; or, with --complete, its proof is "
@@ -363,47 +376,99 @@ static enum tally_err print_page(struct record_reader *reader,
                : cli_failf(cli, TALLY_E_IO, "cannot write the output");
 }
 
-/* Sets reader->actor. An empty list for a misspelt name would look like an answer. */
-static enum tally_err read_actor(struct record_reader *reader)
-{
-    struct cli *cli = reader->cli;
-    const struct tally_subject_result *result = NULL;
-    struct tally_diag diag = {""};
-
-    if (!cli_flag(cli, "actor")) return TALLY_OK;
-    const enum tally_err err = workflow_subject(&cli->context, "actor", SUBJECT_PRINCIPAL,
-                                                cli_text(cli, "actor"), reader->actor);
-
-    if (err != TALLY_OK) return err;
-    if (cluster_calls->subject(reader->client, reader->actor, &result, &diag) ==
-        TALLY_E_NOT_FOUND)
-        cli_note(cli, "warning: %s is not registered; --actor takes the id of a principal",
-                 reader->actor);
-    cluster_calls->free_result(result);
-    return TALLY_OK;
-}
-
-/* The node reads the next page while one is printed, unless it may wait for new records. */
-static enum tally_err print_log(struct record_reader *reader)
+/* Sets reader->subject and reader->actor. Only --follow may wait for a name to appear. */
+static enum tally_err read_names(struct record_reader *reader)
 {
     struct cli *cli = reader->cli;
     const bool follow = cli_flag(cli, "follow");
-    const char *type = cli_text(cli, "type");
-    const struct tally_log_query query = {
-        .from = cli_number(cli, "from", 0),
-        .to = cli_number(cli, "to", 0),
-        .subject = cli_text(cli, "subject"),
-        .type = type == NULL ? 0 : (uint32_t)event_type_named(type)->type,
-        .wait_ms = follow ? FOLLOW_WAIT_MS : 0,
-    };
+    const char *actor = NULL;
+
+    if (cli_flag(cli, "subject"))
+        TRY(known_find(cli, cli_text(cli, "subject"), follow, &reader->subject));
+    if (!cli_flag(cli, "actor")) return TALLY_OK;
+    TRY(workflow_subject(&cli->context, "actor", SUBJECT_PRINCIPAL, cli_text(cli, "actor"),
+                         reader->actor));
+    return known_find(cli, reader->actor, follow, &actor);
+}
+
+/* The value of --from or --to. */
+struct bound {
+    bool is_given, is_time;
+    uint64_t value; /* an index, or milliseconds since 1970 */
+};
+
+/* No record lies in the future, so a duration without a sign means the past too. */
+static enum tally_err parse_bound(struct cli *cli, const char *name, struct bound *ret_bound)
+{
+    const char *text = cli_text(cli, name);
+    const uint64_t least = text_same(name, "to") ? 1 : 0;
+    uint64_t duration_ms = 0;
+
+    *ret_bound = (struct bound){.is_given = text != NULL};
+    if (text == NULL) return TALLY_OK;
+    if (text[strspn(text, "0123456789")] == '\0') {
+        ret_bound->value = strtoull(text, NULL, 10);
+        if (ret_bound->value >= least && ret_bound->value <= INT64_MAX) return TALLY_OK;
+    } else {
+        const char *time =
+            duration_parse(text, &duration_ms) ? region_printf(cli->region, "-%s", text) : text;
+
+        if (report_time_read("--", name, time, &ret_bound->is_time, &ret_bound->value, NULL) ==
+            TALLY_OK)
+            return TALLY_OK;
+    }
+    return cli_usage(
+        cli,
+        "invalid value --%s=%.64s; give an index from %llu on, a date such as 2026-03-01, a "
+        "time such as 2026-03-01T12:00 (UTC), or an offset such as -30d",
+        name, text, (unsigned long long)least);
+}
+
+/* Sets *index to the bound, if it is given. A time becomes the first record from then on. */
+static enum tally_err find_bound(struct record_reader *reader, const char *name,
+                                 uint64_t *index)
+{
+    struct cli *cli = reader->cli;
+    struct tally_diag diag = {""};
+    struct bound bound;
+
+    TRY(parse_bound(cli, name, &bound));
+    if (bound.is_given) *index = bound.value;
+    if (!bound.is_time) return TALLY_OK;
+    options_warn_of_minutes(cli, name);
+    if (cli_flag(cli, "follow") && bound.value > clock_wall_ms())
+        return cli_invalid(cli, "with --follow, --%s must not be in the future", name);
+    const enum tally_err err =
+        history_since(cli->cluster, bound.value, reader->arena, index, &diag);
+
+    return err == TALLY_OK || err == TALLY_E_NOT_FOUND ? TALLY_OK
+                                                       : cluster_fail(cli->output, err, &diag);
+}
+
+/* An index from before a recovery may now name another record, but a time cannot. */
+static void note_recovery(struct cli *cli, uint64_t from, uint64_t first_recovery)
+{
+    const char *text = cli_text_or(cli, "from", "");
+
+    if (first_recovery == 0 || from <= first_recovery ||
+        text[strspn(text, "0123456789")] != '\0')
+        return;
+    cli_note(cli, "the ledger was recovered; if --from was stored before that, use --from=%llu",
+             (unsigned long long)first_recovery);
+}
+
+/* The node reads the next page while one is printed, unless it may wait for new records. */
+static enum tally_err print_pages(struct record_reader *reader, struct tally_log_query query,
+                                  uint64_t *printed)
+{
+    struct cli *cli = reader->cli;
+    const bool follow = cli_flag(cli, "follow");
     struct page next = {reader->client,
                         query,
                         {query.from, UINT64_MAX, 0},
                         .left = cli_number(cli, "limit", UINT64_MAX),
                         .has_actor = cli_flag(cli, "actor")};
-
-    confirm_reads(reader);
-    enum tally_err err = read_actor(reader);
+    enum tally_err err = TALLY_OK;
 
     restart_service(reader);
     for (bool more = is_wanted(&next), asked = false, first = true; more && err == TALLY_OK;) {
@@ -424,14 +489,11 @@ static enum tally_err print_log(struct record_reader *reader)
         const uint64_t count = count_selected(reader, result, next.left);
         const bool end = result->next >= result->size || result->next <= next.query.from;
 
-        if (first && next.cursor.first_recovery != 0 &&
-            query.from > next.cursor.first_recovery && next.query.from == query.from)
-            cli_note(
-                cli,
-                "the ledger was recovered; if --from was stored before that, use --from=%llu",
-                (unsigned long long)next.cursor.first_recovery);
+        if (first && next.query.from == query.from)
+            note_recovery(cli, query.from, next.cursor.first_recovery);
         first = false;
         next.left -= count;
+        *printed += count;
         next.query.from = result->next;
         more = is_wanted(&next) && (follow || !end);
         asked = more && !follow &&
@@ -446,6 +508,27 @@ static enum tally_err print_log(struct record_reader *reader)
     if (err == TALLY_OK && next.left == 0 && isatty(fileno(cli->output->out)) == 1)
         cli_note(cli, "--limit ended this list; later records may match too");
     return err;
+}
+
+static enum tally_err print_log(struct record_reader *reader)
+{
+    struct cli *cli = reader->cli;
+    const char *type = cli_text(cli, "type");
+    struct tally_log_query query = {
+        .type = type == NULL ? 0 : (uint32_t)event_type_named(type)->type,
+        .wait_ms = cli_flag(cli, "follow") ? FOLLOW_WAIT_MS : 0,
+    };
+    uint64_t printed = 0;
+
+    confirm_reads(reader);
+    TRY(read_names(reader));
+    query.subject = reader->subject;
+    TRY(find_bound(reader, "from", &query.from));
+    TRY(find_bound(reader, "to", &query.to));
+    /* In a query, a `to` of 0 means no end, but here it is a time before the genesis. */
+    if (query.to != 0 || !cli_flag(cli, "to")) TRY(print_pages(reader, query, &printed));
+    if (printed == 0 && !cli_flag(cli, "json")) cli_note(cli, "no record matches");
+    return TALLY_OK;
 }
 
 /* ---- log --complete ------------------------------------------------------------------ */
@@ -511,7 +594,14 @@ static enum tally_err note_recoveries(struct record_reader *reader)
 
 static enum tally_err print_complete(struct record_reader *reader)
 {
-    const char *subject = cli_text(reader->cli, "subject");
+    const char *subject = cli_text(reader->cli, "subject"), *fault = NULL;
+
+    /* A whole subject may be unknown, because the proof then shows that it has no records. */
+    if (event_subject_kind(subject, NULL) == SUBJECT_NONE)
+        TRY(known_find(reader->cli, subject, false, &subject));
+    /* An invalid subject has no records, so proving that would be misleading. */
+    if (event_subject_kind(subject, &fault) == SUBJECT_NONE)
+        return cli_invalid(reader->cli, "--subject=%s: %s", subject, fault);
     struct tally_log_query query = {.subject = subject, .limit = PAGE};
     struct tally_story all = {0}, told = {0};
     struct cli *cli = reader->cli;
@@ -547,33 +637,48 @@ static enum tally_err print_complete(struct record_reader *reader)
 static enum tally_err run_complete(struct cli *cli)
 {
     const char *other = cli_first_given(cli, "from", "to", "type", "actor", "limit", "follow");
-    const char *subject = cli_text(cli, "subject"), *fault = NULL;
 
-    if (subject == NULL || !cli_flag(cli, "trust"))
+    if (!cli_flag(cli, "subject") || !cli_flag(cli, "trust"))
         return cli_invalid(cli, "--complete requires --subject and --trust");
-    /* An invalid subject has no records, so proving that would be misleading. */
-    if (event_subject_kind(subject, &fault) == SUBJECT_NONE)
-        return cli_invalid(cli, "--subject=%s: %s", subject, fault);
     if (other != NULL) return cli_invalid(cli, "--complete cannot be used with --%s", other);
     /* A node other than the one that made the proof may not have all records yet. */
     return with_reader(cli, true, print_complete);
 }
 
+static enum tally_err refuse_type(struct cli *cli, const char *type)
+{
+    struct likeness likeness = {.typed = type};
+
+    for (size_t i = 0; i < EVENT_TYPES_COUNT; i++)
+        likeness_offer(&likeness, event_types[i]->name);
+    if (likeness.nearest[0] != '\0')
+        return cli_invalid(
+            cli, "unknown event type '%s'; did you mean %s? 'tally events' lists the types",
+            type, likeness.nearest);
+    return cli_invalid(cli, "unknown event type '%s'; run 'tally events' to list the types",
+                       type);
+}
+
 static enum tally_err run_log(struct cli *cli)
 {
     const char *type = cli_text(cli, "type");
+    struct bound bound;
 
-    if (type != NULL && event_type_named(type) == NULL)
-        return cli_invalid(cli, "unknown event type '%s'; run 'tally events' to list the types",
-                           type);
+    if (cli->arguments_count > 0 && cli_flag(cli, "subject"))
+        return cli_usage(cli, "give the subject either as the argument or as --subject");
+    if (cli->arguments_count > 0) cli_default(cli, "subject", cli->arguments[0]);
+    if (type != NULL && event_type_named(type) == NULL) return refuse_type(cli, type);
+    TRY(parse_bound(cli, "from", &bound));
+    TRY(parse_bound(cli, "to", &bound));
     if (cli_flag(cli, "complete")) return run_complete(cli);
     return with_reader(cli, cli_flag(cli, "fresh"), print_log);
 }
 
 static const struct cli_option log_options[] = {
     CLI_CLUSTER,
-    OPTION_NUMBER("from", "N", 0, INT64_MAX, "index of the first record to list (default 0)"),
-    OPTION_NUMBER("to", "N", 1, INT64_MAX, "stop before the record with this index"),
+    OPTION_TEXT("from", "N|TIME",
+                "start at this index, or at a date, a time in UTC or an offset such as -30d"),
+    OPTION_TEXT("to", "N|TIME", "stop before this index or time"),
     OPTION_TEXT("subject", "S",
                 "list only events about this subject and the subjects below it"),
     OPTION_TEXT("type", "TYPE", "list only events of this type, such as version.registered"),
@@ -590,6 +695,7 @@ static const struct cli_option log_options[] = {
 };
 const struct cli_command command_log = {
     .name = "log",
+    .arguments = "[SUBJECT]",
     CLI_OPTIONS(log_options),
     .summary = "list records in order",
     .description =
@@ -597,11 +703,15 @@ const struct cli_command command_log = {
         "verify a record, use 'tally prove' and 'tally verify'. With --complete, which "
         "requires feature level 3, exit status 0 proves that no record is missing or "
         "altered.\n\n"
+        "SUBJECT is the same as --subject: MODEL/VERSION, a subject such as base/llama, its "
+        "first segments, or a name that only one subject has. An unknown subject or actor is "
+        "an error, except that --follow waits for it.\n\n"
         "If --subject is an endpoint or --type is a deployment event, each line also says what "
         "happened to which version. --complete and --json omit that.\n\n"
         "--actor omits the events that the principal only cosigned. A node has no index of "
         "actors, so the command reads every record that the other options select.",
-    .examples = "tally log --subject=model/credit-scorer --follow\n"
+    .examples = "tally log credit-scorer/7 --from=-30d\n"
+                "tally log --subject=model/credit-scorer --follow\n"
                 "tally log --actor=alice --type=approval.granted\n"
                 "tally log --subject=model/credit-scorer/version/7 --complete",
     CLI_EXITS(log_exits),

@@ -1,5 +1,6 @@
 /* The command 'tally show', which says what a version is, whether it may run, and what to do
- * next. Its answers come from the gate of 'tally check', with the same trust file. */
+ * next. Its answers come from the gate of 'tally check', with the same trust file. Any other
+ * subject has a profile (subjects/profile.h), to which this file adds evidence and periods. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,16 +17,22 @@
 #include "auditor/status/next_steps.h"
 #include "auditor/status/service_output.h"
 #include "base/fail.h"
+#include "base/scoped.h"
 #include "base/text/text.h"
 #include "client/documents/documents.h"
 #include "client/read/catalog_json.h"
 #include "client/read/cause_json.h"
 #include "client/read/confirmation_output.h"
 #include "client/read/mistakes.h"
+#include "client/workflow/defaults/defaults.h"
 #include "client/workflow/workflow.h"
 #include "command/options.h"
 #include "command/rehearsed.h"
+#include "command/subjects/known.h"
+#include "command/subjects/profile.h"
 #include "crypto/hash.h"
+#include "formats/event/event_values.h"
+#include "formats/event/outcome.h"
 #include "gate/check/gate.h"
 #include "governance/eligibility/provenance.h"
 #include "governance/state/subject.h"
@@ -64,12 +71,13 @@ struct show {
     struct tally_gate gate;
     struct history_policy policy;
     struct tally_diag diag;
-    char subject[LIMIT_SUBJECT_SIZE + 1]; /* of the version */
+    char subject[LIMIT_SUBJECT_SIZE + 1]; /* of the version, or of what is shown in its place */
 
     const struct catalog_model *model;
     const struct catalog_version *version;
     struct review_jobs jobs;
     struct dossier *dossier;
+    struct history quarantines; /* the open ones, under any name of its weights */
     struct show_environment *environments;
     size_t environments_count;
     uint32_t inputs_count;           /* the declared inputs of the version */
@@ -81,6 +89,7 @@ struct show {
     struct show_refusal *refusals;
     size_t refusals_count;
     struct show_input input;
+    struct profile profile; /* of a subject that is no version */
 };
 
 /* ---- reading ---- */
@@ -192,6 +201,37 @@ static enum tally_err add_dossier(struct show *show)
     return err == TALLY_OK ? review_jobs_read(records, store, cli->region, &show->jobs) : err;
 }
 
+static enum tally_err add_quarantines_of(struct show *show, const char *version)
+{
+    struct cli *cli = show->cli;
+    const struct records records = {
+        .cluster = cli->cluster, .arena = cli->arena, .diag = &show->diag};
+    const struct event *registered = NULL;
+    struct history history;
+
+    TRY(records_of_subject(records, version, &history, &registered));
+    for (uint32_t i = 0; i < history.count; i++) {
+        const struct history_event *item = &history.events[i];
+
+        if (event_quarantines(&item->event) && !find_has_ended(&history, &item->event))
+            REGION_APPEND(cli->region, show->quarantines.events, show->quarantines.count,
+                          *item);
+    }
+    return TALLY_OK;
+}
+
+/* An answer names only one quarantine, but each needs a release of its own. */
+static enum tally_err add_quarantines(struct show *show)
+{
+    const struct dossier_history *history = &show->dossier->history;
+
+    TRY(add_quarantines_of(show, show->subject));
+    for (size_t i = 0; i < history->same_weights_count; i++)
+        TRY(add_quarantines_of(show, history->same_weights[i].version));
+    history_sort(&show->quarantines);
+    return TALLY_OK;
+}
+
 /* Reads the catalog of a subject, which may be NULL, for the command's --environment. */
 static enum tally_err read_catalog(struct cli *cli, const char *subject,
                                    struct catalog *ret_catalog, struct tally_diag *diag)
@@ -281,15 +321,6 @@ static enum tally_err add_refusals(struct show *show)
     return pages.err;
 }
 
-/* An argument such as dataset/x is first read as MODEL/VERSION, because a model can have the
- * name "dataset". If none has, the user meant a subject of another kind. */
-static bool names_other_subject(const char *argument, const struct catalog *catalog)
-{
-    const enum event_subject_kind kind = event_subject_kind(argument, NULL);
-
-    return catalog->models.map.count == 0 && kind != SUBJECT_NONE && kind != SUBJECT_VERSION;
-}
-
 static bool has_periods(const struct show *show)
 {
     return show->periods.count > 0 || show->undeployed.count > 0 || show->undeployed.is_partial;
@@ -319,21 +350,12 @@ static enum tally_err read_input(struct show *show, const char *subject)
     return TALLY_OK;
 }
 
-static enum tally_err read_other_subject(struct show *show, const char *subject)
+/* Reads what this file adds to the profile of a subject that is no version. */
+static enum tally_err read_other_subject(struct show *show, enum event_subject_kind kind)
 {
-    const enum event_subject_kind kind = event_subject_kind(subject, NULL);
-
-    if (kind == SUBJECT_DATASET || kind == SUBJECT_BASE) return read_input(show, subject);
-    if (kind == SUBJECT_POLICY)
-        return fail(
-            &show->diag, TALLY_E_NOT_FOUND,
-            "%s is not a version; give MODEL/VERSION, or use 'tally policy explain --history'",
-            subject);
-    if (kind != SUBJECT_ENDPOINT)
-        return fail(&show->diag, TALLY_E_NOT_FOUND,
-                    "%s is not a version; give MODEL/VERSION, or use 'tally get --subject=%s'",
-                    subject, subject);
-    show->endpoint = subject;
+    if (kind == SUBJECT_DATASET || kind == SUBJECT_BASE) return read_input(show, show->subject);
+    if (kind != SUBJECT_ENDPOINT) return TALLY_OK;
+    show->endpoint = show->subject;
     const enum tally_err err = add_periods(show);
 
     if (err != TALLY_OK || !has_periods(show)) return err;
@@ -343,7 +365,6 @@ static enum tally_err read_other_subject(struct show *show, const char *subject)
 static enum tally_err show_read(struct show *show)
 {
     struct cli *cli = show->cli;
-    const char *argument = cli->arguments[0];
     struct catalog catalog;
     enum tally_err err = read_catalog(cli, show->subject, &catalog, &show->diag);
 
@@ -351,12 +372,11 @@ static enum tally_err show_read(struct show *show)
         (void)add_dossier(show);
         (void)!history_policy_now(cli->cluster, cli->arena, &show->policy, &show->diag);
     }
-    if (err == TALLY_E_NOT_FOUND && names_other_subject(argument, &catalog))
-        return read_other_subject(show, argument);
     if (err != TALLY_OK) return err;
     show->model = MAP_GET(&catalog.models, SUBJECT_TOP(show->subject));
     show->version = MAP_GET(&catalog.versions, show->subject);
     err = add_dossier(show);
+    if (err == TALLY_OK) err = add_quarantines(show);
     if (err == TALLY_OK)
         err = history_policy_now(cli->cluster, cli->arena, &show->policy, &show->diag);
     for (size_t i = 0; i < show->version->states_count && err == TALLY_OK; i++)
@@ -368,6 +388,7 @@ static enum tally_err show_read(struct show *show)
 
 static void show_free(struct show *show)
 {
+    profile_close(&show->profile);
     for (size_t i = 0; i < show->environments_count; i++)
         tally_gate_result_free(show->environments[i].result);
 }
@@ -385,6 +406,27 @@ static json_t *environment_json(const struct show_environment *environment)
     return object;
 }
 
+static const char *cause_of(const struct show *show, const struct history_event *quarantine)
+{
+    return event_value_text(quarantine->event.bytes, "cause", region_arena(show->cli->region));
+}
+
+static json_t *quarantines_json(const struct show *show)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < show->quarantines.count; i++) {
+        const struct history_event *item = &show->quarantines.events[i];
+
+        out_push_pack(list, "{s:s, s:o, s:o, s:o, s:s?, s:s?}", "subject", item->event.subject,
+                      "index", out_json_number(item->index), "time",
+                      out_json_time(item->time_ms), "event",
+                      out_json_hash(item->event.hash.bytes), "by",
+                      text_or_null(item->event.actor), "cause", cause_of(show, item));
+    }
+    return list;
+}
+
 static json_t *version_json(const struct show *show)
 {
     json_t *states = json_object();
@@ -398,6 +440,7 @@ static json_t *version_json(const struct show *show)
 
     out_put(object, "model", catalog_model_json(show->model));
     out_put(object, "facts", dossier_json(show->dossier));
+    out_put(object, "open_quarantines", quarantines_json(show));
     review_jobs_put_json(object, &show->jobs);
     out_set_text(object, "lineage_warning", show->lineage_warning);
     next_steps_put_json(object, &show->lineage_steps);
@@ -435,8 +478,12 @@ static json_t *input_json(const struct show_input *input)
 
 static json_t *show_json(const struct show *show)
 {
-    if (show->input.subject != NULL) return input_json(&show->input);
-    json_t *object = show->endpoint == NULL ? version_json(show) : endpoint_json(show);
+    json_t *profile = json_incref(show->profile.json);
+
+    if (show->input.subject != NULL) return out_extended(profile, input_json(&show->input));
+    if (profile != NULL && show->endpoint == NULL) return profile;
+    json_t *object =
+        profile == NULL ? version_json(show) : out_extended(profile, endpoint_json(show));
 
     out_put(object, "service_periods", service_page_json(&show->periods));
     out_put(object, "has_older_service_periods", json_boolean(show->periods.next != 0));
@@ -446,27 +493,9 @@ static json_t *show_json(const struct show *show)
     return object;
 }
 
-static void print_input(struct output *output, const struct show_input *input)
-{
-    out_line(output, "subject", "%s", input->subject);
-    out_line(output, "  author", "%s at %s", input->registration.by,
-             OUT_TIME_MS(input->registration.time_ms));
-    out_line(output, "  state", "%s, apart from any finding that it inherits", input->state);
-    input_evidence_print(output, "  evidence", &input->evidence);
-    if (input->evidence.count == 0 && !input->evidence.is_partial)
-        out_line(output, "  evidence", "none; 'tally attest --subject=%s' records some",
-                 input->subject);
-}
-
 static void print_endpoint(struct output *output, const struct show *show)
 {
-    out_line(output, "endpoint", "%s", text_last_segment(show->endpoint));
-    if (!has_periods(show))
-        out_line(output, "service", "no service period is recorded");
-    else if (show->periods.count > 0)
-        out_line(output, "  in", "%s", show->periods.items[0].environment);
-    else if (show->undeployed.count > 0)
-        out_line(output, "  in", "%s", show->undeployed.items[0].environment);
+    if (!has_periods(show)) out_line(output, "service", "no service period is recorded");
     for (size_t i = 0; i < show->refusals_count; i++) {
         const struct show_refusal *each = &show->refusals[i];
         const struct service_period named = {.version = text_or_null(each->version),
@@ -485,6 +514,15 @@ static void print_endpoint(struct output *output, const struct show *show)
     service_page_print(output, &show->periods);
     service_page_print_stops(output, &show->periods, show->undeployed.observed);
     undeployed_page_print(output, &show->undeployed);
+}
+
+static void print_other_subject(struct cli *cli, const struct show *show)
+{
+    profile_print_facts(cli, &show->profile);
+    if (show->input.subject != NULL)
+        input_evidence_print(cli->output, "evidence", &show->input.evidence);
+    if (show->endpoint != NULL) print_endpoint(cli->output, show);
+    profile_print_records(cli, &show->profile);
 }
 
 /* The observations of a version at one endpoint. */
@@ -549,8 +587,23 @@ static void print_environment(struct output *output, const struct show_environme
     next_steps_print(output, &environment->steps);
 }
 
+static void print_quarantine(struct output *output, const struct show *show,
+                             const struct history_event *item)
+{
+    const struct event *event = &item->event;
+    const char *cause = cause_of(show, item);
+
+    out_line(output, "quarantine", "%.*s%s since %s, by %s%s%s (record %llu)",
+             CATALOG_SHORT(event->subject), OUT_TIME_MS(item->time_ms),
+             text_last_segment(out_actor(event->actor)), cause == NULL ? "" : ": ",
+             cause == NULL ? "" : cause, (unsigned long long)item->index);
+    out_line(output, "", "event %s", OUT_HEX(event->hash.bytes));
+}
+
 static void print_answers(struct output *output, const struct show *show)
 {
+    for (uint32_t i = 0; i < show->quarantines.count; i++)
+        print_quarantine(output, show, &show->quarantines.events[i]);
     for (size_t i = 0; i < show->environments_count; i++)
         print_environment(output, &show->environments[i], show->cli->region);
     if (show->environments_count == 0)
@@ -590,41 +643,41 @@ static void print_version(struct output *output, const struct show *show)
 /* The context is a struct show with the subject and the gate. */
 static enum tally_err read_and_print(struct cli *cli, const void *context, bool is_rehearsal)
 {
-    struct show show = *(const struct show *)context;
+    SCOPED(show_free) struct show show = *(const struct show *)context;
+    const enum event_subject_kind kind = event_subject_kind(show.subject, NULL);
 
     show.is_rehearsal = is_rehearsal;
-    enum tally_err err = show_read(&show);
+    if (kind != SUBJECT_VERSION)
+        TRY(cluster_tolerate(cli->cluster, profile_read(cli, show.subject, &show.profile)));
+    const enum tally_err err =
+        kind == SUBJECT_VERSION ? show_read(&show) : read_other_subject(&show, kind);
 
     if (is_rehearsal) return err;
-    if (err != TALLY_OK)
-        err = cluster_fail(cli->output, err, &show.diag);
-    else if (cli_flag(cli, "json"))
-        err = out_json(cli->output, show_json(&show));
-    else if (show.input.subject != NULL)
-        print_input(cli->output, &show.input);
-    else if (show.endpoint != NULL)
-        print_endpoint(cli->output, &show);
-    else
+    if (err != TALLY_OK) return cluster_fail(cli->output, err, &show.diag);
+    if (cli_flag(cli, "json")) return out_json(cli->output, show_json(&show));
+    if (kind == SUBJECT_VERSION)
         print_version(cli->output, &show);
-    show_free(&show);
-    return err;
+    else
+        print_other_subject(cli, &show);
+    return TALLY_OK;
 }
 
 static enum tally_err run(struct cli *cli)
 {
+    const char *argument = cli->arguments[0], *subject = NULL;
     struct show show = {.cli = cli, .diag = {""}};
     struct bytes trust = {0};
 
-    if (strchr(cli->arguments[0], '/') == NULL)
-        return cli_invalid(cli, "give MODEL/VERSION; 'tally list %s' shows the versions",
-                           cli->arguments[0]);
-    enum tally_err err = workflow_subject(&cli->context, "version", SUBJECT_VERSION,
-                                          cli->arguments[0], show.subject);
-
-    if (err == TALLY_OK && cli_flag(cli, "trust")) err = options_read_trust(cli, &trust);
-    if (err == TALLY_OK) err = options_connect(cli, true);
-    if (err != TALLY_OK) return err;
+    if (cli_flag(cli, "trust")) TRY(options_read_trust(cli, &trust));
+    TRY(options_connect(cli, true));
     show.gate = (struct tally_gate){.trust = trust.data, .trust_size = trust.size};
+    TRY(known_find(cli, argument, false, &subject));
+    if (event_subject_kind(subject, NULL) == SUBJECT_NONE)
+        return cli_invalid(cli,
+                           "'%s' lacks the name of a subject; 'tally log %s' lists the "
+                           "records below it",
+                           argument, subject);
+    (void)snprintf(show.subject, sizeof show.subject, "%s", subject);
     return rehearsed_run(cli, read_and_print, &show);
 }
 
@@ -637,27 +690,32 @@ static const struct cli_option options[] = {
     CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
+    {TALLY_E_INVALID, "the argument is no subject, or several subjects have that name"},
     {TALLY_E_NOT_FOUND, "the subject or the environment is not registered"},
 };
 const struct cli_command command_show = {
     .name = "show",
-    .arguments = "MODEL/VERSION",
+    .arguments = "SUBJECT",
     CLI_OPTIONS(options),
-    .summary = "show a version, whether it may run, and what to do next",
+    .summary = "show a version and whether it may run, or any other subject",
     .description =
-        "Each environment has the answer of 'tally check --version', which is marked as "
+        "SUBJECT is MODEL/VERSION, a subject such as base/llama, or a name that only one "
+        "subject has, such as alice. For anything but a version, the command shows its state, "
+        "its main facts and its five latest allowed events.\n\n"
+        "For a version, it lists the open quarantines. Each environment has the answer of "
+        "'tally check --version', which is marked as "
         "verified or unverified. Everything else is an unverified response from one node. The "
         "exit status is 0 even for a no, so use 'tally check' in scripts.\n\n"
         "A no, a warning and a coming expiry each have a 'next' command, and 'or' marks an "
         "alternative. Replace the words in capitals; KEY is the key file of a second "
         "person.\n\n"
         "The table 'service' has the 20 newest periods in which the version was live, as "
-        "deployers recorded them. With the argument endpoint/NAME, the command shows only that "
+        "deployers recorded them. With the argument endpoint/NAME, the command shows that "
         "table, for all versions at the endpoint, and warns of live versions that may not run."
-        "\n\nWith the argument dataset/NAME or base/NAME, it shows the quality checks, "
+        "\n\nWith the argument dataset/NAME or base/NAME, it also shows the quality checks, "
         "documents and signatures that 'tally attest' recorded for that input.",
     .examples = "tally show credit-scorer/7\ntally show endpoint/scoring\ntally show "
-                "dataset/loans-2025",
+                "dataset/loans-2025\ntally show alice",
     CLI_EXITS(exits),
     .run = run,
 };

@@ -13,7 +13,7 @@
 #include "command/rehearsed.h"
 #include "crypto/keys/keyfile.h"
 
-enum { FILES_MAX = 1024 };
+enum { FILES_MAX = 1024, SCREEN_ARTIFACTS = 10 };
 
 /* Computes the digest of the weights from the file hashes in --file. */
 static enum tally_err take_files(struct cli *cli, struct tally_hash *ret_weights)
@@ -42,13 +42,27 @@ struct asked {
     const char *me; /* principal/<id>, or "" */
 };
 
+/* A terminal gets the summary if there are many artifacts, or a problem to explain. */
+static bool needs_summary(struct cli *cli, const struct overview_serving *serving)
+{
+    if (cli_flag(cli, "json") || cli->output->verbose || isatty(fileno(cli->output->out)) != 1)
+        return false;
+    for (uint32_t i = 0; i < serving->count; i++) {
+        const struct overview_entry *entry = &serving->entries[i];
+
+        if (!overview_may_run(entry) || entry->item.answer->warnings_count > 0 ||
+            confirmation_is_overdue(entry->confirmation))
+            return true;
+    }
+    return overview_artifacts_of(serving, cli->region).by_key.map.count > SCREEN_ARTIFACTS;
+}
+
 /* Prints the overview, and returns the answer of the first entry that may not run. */
 static enum tally_err show(struct cli *cli, const void *context, bool is_rehearsal)
 {
     const struct asked *asked = context;
     const struct tally_serving_query query = asked->query;
     struct tally_client *client = cli->cluster.client;
-    const bool summarise = !cli_flag(cli, "json") && isatty(fileno(cli->output->out)) == 1;
     struct overview_serving serving;
     struct overview_notices notices;
     enum tally_err err =
@@ -65,12 +79,16 @@ static enum tally_err show(struct cli *cli, const void *context, bool is_rehears
         overview_close_notices(&notices);
         return TALLY_OK;
     }
+    const bool summarise = needs_summary(cli, &serving);
+
     if (cli_flag(cli, "json"))
         err = out_json(cli->output, overview_json(&serving, &notices));
     else if (summarise)
         overview_print_summary(cli->output, query, &serving, clock_wall_ms(), cli->region);
-    else
+    else if (cli->output->verbose)
         overview_print(cli->output, &serving);
+    else
+        overview_print_artifacts(cli->output, &serving, cli->region);
     if (err == TALLY_OK) overview_print_notices(cli->output, &serving, &notices);
     if (err == TALLY_OK && !summarise) overview_print_remedies(cli->output, &serving);
     overview_close_notices(&notices);
@@ -133,11 +151,13 @@ const struct cli_command command_status = {
     .summary = "list the serving artifacts and whether each may run",
     .description =
         "Lists every live version, rollout, observed artifact and alias of an environment, "
-        "each with its warnings. Entries that may not run come first. The exit status is the "
+        "with a line for each artifact at each place, and its warnings below. --verbose lists "
+        "every replica on its own. Entries that may not run come first. The exit status is the "
         "one that 'tally check' gives for the first entry, so 0 means that every entry may "
         "run. The output is an unverified response from one node; 'tally report live' proves "
         "the same facts for any point in time.\n\n"
-        "At a terminal, the command prints a summary instead: the numbers of models, versions "
+        "If there are problems or many artifacts, a terminal gets a summary instead: the "
+        "numbers of models, versions "
         "and endpoints, and then each problem by its cause, with the action that clears it. To "
         "see every entry, pipe the output, as in 'tally status | less'.\n\n"
         "An artifact that was observed at an endpoint where it is neither live nor being "
@@ -145,11 +165,10 @@ const struct cli_command command_status = {
         "no deployment was ever started has no such warning.\n\n"
         "Each observation has the time of its last confirmation. After two missed renewals it "
         "is overdue: its replica may have stopped, or may still be running.\n\n"
-        "For each endpoint, the command shows the weakest state among its known replicas: "
-        "enforcing, fail-open, reporting, overdue, or no gate known. It names each version "
-        "that no gate reports there, and the endpoint then has no known gate. These are the "
-        "gates' own claims, which need feature level 8, and they never change the exit "
-        "status.\n\n"
+        "Each line has the states of the artifact's replicas: enforcing, fail-open, reporting, "
+        "overdue, or no gate known. --verbose adds the weakest state of each endpoint. The "
+        "states need feature level 8, and never change the exit status. " GATE_COVERAGE_CAVEAT
+        "\n\n"
         "If a version was replaced and has not been recorded as serving for 14 days, the "
         "command prints how to withdraw its approval. A gate that records nothing could still "
         "serve that version.\n\n"

@@ -4,6 +4,7 @@
 #include "client/read/delegations.h"
 #include "client/workflow/workflow.h"
 #include "command/options.h"
+#include "command/subjects/known.h"
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
 
@@ -33,6 +34,7 @@ static enum tally_err run(struct cli *cli)
     enum tally_err err = cli_subject(cli, SUBJECT_PRINCIPAL, &service);
 
     if (err == TALLY_OK) err = options_connect(cli, true);
+    if (err == TALLY_OK && service != NULL) err = known_find(cli, service, false, &service);
     if (err != TALLY_OK) return err;
     err = validity_read(cli->cluster, EVENT_DELEGATION_GRANTED, service, cli->arena, &list,
                         &diag);
@@ -62,6 +64,7 @@ static const struct cli_option options[] = {
     OPTION_FLAG("all", "also list the delegations that have ended"),
     CLI_CLIENT,
 };
+static const struct cli_exit exits[] = {{TALLY_E_NOT_FOUND, "the principal is not registered"}};
 const struct cli_command command_delegation_list = {
     .name = "delegation list",
     CLI_OPTIONS(options),
@@ -73,6 +76,7 @@ const struct cli_command command_delegation_list = {
         "ended has the status expired, revoked, giver_replaced or compromised. The "
         "output is an unverified response from one node; 'tally report access' proves it.",
     .examples = "tally delegation list ci",
+    CLI_EXITS(exits),
     .arena_size_max = ARENA_SIZE_MAX,
     .run = run,
 };

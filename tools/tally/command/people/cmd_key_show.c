@@ -129,10 +129,8 @@ static void print_text(struct cli *cli, const struct shown_key *key)
     for (size_t i = 0; i < identity->roles_count; i++) print_role(cli, &identity->roles[i]);
     if (identity->roles_count == 0 && !is_root)
         cli_line(cli, "role", "none; an admin adds one with 'tally role grant'");
-    cli_line(cli, "key", "%s", cli_text(cli, "key"));
+    cli_detail(cli, "key", "%s", cli_text(cli, "key"));
     cli_line(cli, "key id", "%s", OUT_HEX(key->id.bytes));
-    cli_line(cli, "unverified",
-             "this is one node's response; 'tally report access' verifies it");
 }
 
 /* Returns the endpoint of a gate's context, if the key belongs to it and is admitted there. */
@@ -241,7 +239,8 @@ const struct cli_command command_key_show = {
     .summary = "show whom a key signs as and with which roles, or describe a public key file",
     .description =
         "Without FILE, the command asks a node for the owner of --key and for the owner's "
-        "roles. The output is an unverified response. 'tally whoami' is another name for this "
+        "roles. The output is one node's unverified response, which 'tally report access' "
+        "verifies. 'tally whoami' is another name for this "
         "command. A gate's key cannot read roles, so the command shows its endpoint.\n\n"
         "With FILE, it works offline, and prints the type, id and code of that public key. "
         "The code is the start of the key id, in groups that are easy to read aloud. Before "
