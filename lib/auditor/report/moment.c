@@ -11,6 +11,17 @@
 
 enum { DAY_MS = 24 * 60 * 60 * 1000 };
 
+/* A month, such as 2026-03, means its start. */
+static bool parse_month(const char *text, uint64_t *ret_time_ms)
+{
+    enum { MONTH_LENGTH = sizeof "2026-03" - 1 };
+    char date[] = "YYYY-MM-01";
+
+    if (strlen(text) != MONTH_LENGTH) return false;
+    memcpy(date, text, MONTH_LENGTH);
+    return moment_parse(date, ret_time_ms);
+}
+
 enum tally_err report_time_read(const char *prefix, const char *name, const char *text,
                                 bool *ret_has, uint64_t *ret_time_ms, struct tally_diag *diag)
 {
@@ -18,7 +29,8 @@ enum tally_err report_time_read(const char *prefix, const char *name, const char
     uint64_t offset_ms = 0;
 
     *ret_has = text != NULL;
-    if (text == NULL || moment_parse(text, ret_time_ms)) return TALLY_OK;
+    if (text == NULL || moment_parse(text, ret_time_ms) || parse_month(text, ret_time_ms))
+        return TALLY_OK;
     /* An offset needs its sign. In the other commands, 30d lies in the future, which would give
      * an empty report to a reader who meant the past. */
     if ((text[0] == '-' || text[0] == '+') && duration_parse(text + 1, &offset_ms) &&

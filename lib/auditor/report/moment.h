@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <tally/err.h>
 
-/* Reads a date, a time, or an offset from now with its sign. `text` may be NULL. */
+/* Reads a month, a date, a time, or an offset from now with its sign. `text` may be NULL. */
 TALLY_NODISCARD enum tally_err report_time_read(const char *prefix, const char *name,
                                                 const char *text, bool *ret_has,
                                                 uint64_t *ret_time_ms, struct tally_diag *diag);

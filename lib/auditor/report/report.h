@@ -74,6 +74,7 @@ struct mirror_reader;
 struct needs;
 struct report;
 struct row;
+struct row_table_form;
 struct source;
 /* Receives a kept record, which is valid during the call. */
 typedef enum tally_err report_item_fn(struct report *report, const struct replay_item *item);
@@ -141,6 +142,8 @@ struct report_kind {
     const char *command; /* "report changes" */
     /* Of the rows that it gives to report_add(); NULL if it formats its rows itself. */
     const struct row_layout *layout;
+    /* The table that replaces the text of those rows without --verbose; or NULL. */
+    const struct row_table_form *table_form;
     /* The JSON key of the rows of report_add_further(), which a reader of the released `rows`
      * would misunderstand; or NULL. Text and CSV print them last. */
     const char *further_key;

@@ -1,4 +1,4 @@
-/* Lists of events in an interval: changes, denied, exports, times. */
+/* Lists of events in an interval: denied, exports, times. */
 
 #include "auditor/report/needs.h"
 #include "auditor/report/report.h"
@@ -13,16 +13,6 @@ static void interval_needs(struct report *report, struct needs *needs)
 {
     if (!report_has_scope(report)) needs_range(needs, needs->from, needs->to);
 }
-
-static enum tally_err changes(struct report *report, const struct replay_item *item)
-{
-    if (!wanted(report, item) || !report_allowed(item)) return TALLY_OK;
-    return report_add(report, &(struct plain_row){event_row_of(report, item)});
-}
-const struct report_kind report_changes = {.command = "report changes",
-                                           .layout = &plain_row_layout,
-                                           .needs = interval_needs,
-                                           .record = changes};
 
 static void denied_needs(struct report *report, struct needs *needs)
 {
@@ -55,13 +45,19 @@ const struct report_kind report_denied = {
     .needs = denied_needs,
     .record = denied};
 
+static enum tally_err exports(struct report *report, const struct replay_item *item)
+{
+    if (!wanted(report, item) || !report_allowed(item)) return TALLY_OK;
+    return report_add(report, &(struct plain_row){event_row_of(report, item)});
+}
+
 static const enum event_type exports_types[] = {EVENT_AUDIT_EXPORTED, 0};
 const struct report_kind report_exports = {
     .command = "report exports",
     .omits = "reads and copies of the log that nobody recorded",
     .layout = &plain_row_layout,
     .types = exports_types,
-    .record = changes};
+    .record = exports};
 
 /* ---- claimed against sequenced time ---- */
 

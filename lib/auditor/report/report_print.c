@@ -12,7 +12,9 @@
 #include "auditor/report/report.h"
 #include "auditor/report/rows/row.h"
 #include "auditor/report/rows/row_spool.h"
+#include "auditor/report/rows/row_table.h"
 #include "auditor/report/summary/summary_kinds.h"
+#include "base/scoped.h"
 #include "base/text/inert.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -380,7 +382,57 @@ static bool is_summarised(const struct report *report)
     return !report->csv && summary_exists(report->kind) && fd >= 0 && isatty(fd) == 1;
 }
 
+/* ---- the table ---- */
+
+struct tabulating {
+    struct report *report;
+    struct row_table *table;
+    struct summary *summary;
+};
+
+static enum tally_err tabulate_entry(void *context, uint64_t number, struct bytes entry)
+{
+    const struct tabulating *work = context;
+    struct report *report = work->report;
+    struct report_documents *documents = &report->documents;
+    struct row row = {.layout = report->kind->layout, .region = report->of_row};
+    enum tally_err err =
+        row_spool_decode(entry, row.layout, row.region, &row.members, &report->refusal);
+
+    (void)number;
+    if (err == TALLY_OK && (report->kind->uncut || report_scope_has(report, &row))) {
+        if (documents->exists) row_read_people(&row, &documents->naming, &documents->store);
+        summary_add_row(work->summary, report->kind, &row);
+        err = row_table_add(work->table, report, &row, &report->refusal);
+        report->printed++;
+    }
+    region_reset(report->of_row);
+    return table_check(&report->table, err, &report->refusal);
+}
+
+/* A long table scrolls out of sight, so at a terminal the answer follows it. */
+static enum tally_err print_table(struct report *report)
+{
+    SCOPED(row_table_close) struct row_table table = {.form = report->kind->table_form};
+    struct summary summary = summary_of_kind(report->kind, report->region);
+
+    TRY(each_entry(report, tabulate_entry, &(struct tabulating){report, &table, &summary}));
+    TRY(row_table_print(&table, report->output->out, &report->refusal));
+    if (report->printed > 0) (void)fputc('\n', report->output->out);
+    if (is_summarised(report)) summary_print_answer(report->output, &summary);
+    return TALLY_OK;
+}
+
 /* ---- the whole report ---- */
+
+static enum tally_err print_rows(struct report *report, const struct source *source)
+{
+    if (report->csv) print_csv_header(report);
+    if (!report->csv && !report->output->verbose && report->kind->table_form != NULL)
+        return print_table(report);
+    return is_summarised(report) ? print_summarised(report, source)
+                                 : each_entry(report, print_entry, report);
+}
 
 static enum tally_err print_json_rows(struct report *report, const char *key,
                                       struct spool *spool)
@@ -442,9 +494,7 @@ enum tally_err report_print(struct report *report, const struct source *source,
     } else if (output->json) {
         err = print_json(report, source, result);
     } else {
-        if (csv) print_csv_header(report);
-        err = is_summarised(report) ? print_summarised(report, source)
-                                    : each_entry(report, print_entry, report);
+        err = print_rows(report, source);
         if (err == TALLY_OK)
             print_covers(report, source, result, csv ? output->err : output->out);
     }

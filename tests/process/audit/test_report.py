@@ -178,7 +178,7 @@ def check_csv(source):
 
 def check_text(source):
     """What a name says stays on the line of its row."""
-    result = good("tally", "report", "changes", *source)
+    result = good("tally", "report", "changes", "--verbose", *source)
     check("HYPERLINK" in result.out and "\n@x" not in result.out and "\r" not in result.out, result.out)
     check("cosigned by" in result.out and result.out.splitlines()[-1].startswith("complete"), result.out)
 

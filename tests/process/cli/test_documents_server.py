@@ -136,7 +136,7 @@ def private_documents_reach_the_approver() -> None:
     check("| The card of version 1." in page and "| Because" in page, page)
     check("verified as a file" in page and "not verified" not in page, page)
     check("warning" not in tally("alice", f"{REQUEST} --dry-run").err, "a needless warning")
-    tally("bob", "report changes", says="| Because")
+    tally("bob", "report changes --verbose", says="| Because")
     tally("nobody", "pending", says="| Because", env="TALLY_KEY=bob")
     page = tally("nobody", "pending", says="--key or TALLY_KEY").out
     check("unreadable in" in page and "missing in" not in page, page)

@@ -122,7 +122,8 @@ def foreign_card():
 
 
 def reports():
-    text = tally("report changes", says="Zoë Example (carol)").out
+    tally("report changes", says="Zoë Example (carol)")
+    text = tally("report changes --verbose", says="Zoë Example (carol)").out
     check("    comment       | Say why.\n" in text and "Former Name" not in text, text)
     check_inert(text)
     rows = tally("report changes --json").json()["rows"]
@@ -145,7 +146,7 @@ def unavailable(named):
     shutil.copytree(os.environ["TALLY_DOCUMENTS"], "copy")
     erase("model/scorer/version/1", row["request"])
     erase("principal/carol", named["event_hash"])
-    for command in ("pending --version=scorer/1", "report changes"):
+    for command in ("pending --version=scorer/1", "report changes --verbose"):
         text = tally(command, "--documents=copy", says="reason: erased").out
         check("Fewer errors" not in text and "(carol)" not in text, text)
 

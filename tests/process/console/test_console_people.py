@@ -185,7 +185,7 @@ def test_lists(ledger):
         "'tally policy explain --version=2'" in ledger.tally("log", type="policy.published"), "the log has no pointer"
     )
     check(
-        re.search(r"policy=demo \(rules: .* zebra; see .*--version=2", ledger.tally("report changes")),
+        re.search(r"policy=demo \(rules: .* zebra; see .*--version=2", ledger.tally("report changes", "--verbose")),
         "no rule is named",
     )
     check("okapi)" in ledger.tally("report denied"), "the rules of a denied policy are not named")

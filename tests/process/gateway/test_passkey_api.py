@@ -148,7 +148,7 @@ def audit(ledger):
     ledger.tally("register", "--model=c", "--version=1", "--base=b", "adapter", "--key=keys/author", ledger.trust)
     ledger.cluster.wait()
     good("tally", "audit", *ledger.log)
-    check("(passkey,UV,BE)" in good("tally", "report", "changes", *ledger.log).out, "the report")
+    check("(passkey,UV,BE)" in good("tally", "report", "changes", "--verbose", *ledger.log).out, "the report")
     good("tally", "report", "pack", "--version=c/1", "--out=pack", *ledger.log)
     good("tally", "verify", ledger.trust, "pack")
     pages = "".join(page.read_text(encoding="utf-8") for page in Path("pack").glob("*.html"))

@@ -362,7 +362,7 @@ def retired_authority(machines, retired, current):
     check(done.returncode == 0 and "does not record the authority" in done.stderr, f"no warning: {done}")
     listed = json.loads(machines.type("n1", "tally reader list --json"))["certificates"]
     serial = next(one["serial"] for one in listed if one["name"] == "serving")
-    said = machines.type("n1", "tally report changes --cert=other.pem")
+    said = machines.type("n1", "tally report changes --verbose --cert=other.pem")
     check(f"serials.0={serial}" in said and f"authorities.0={current}" in said and "=2d2d2d" not in said, said)
     check("reason=reader-serving" in said, f"the reader is not named: {said}")
 

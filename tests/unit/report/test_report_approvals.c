@@ -80,12 +80,35 @@ static json_t *printed_rows(int status)
     return json_object_get(output, "rows");
 }
 
+/* The table has one line for each row of the JSON, with all of its exceptions. */
+static void table_must_agree(const char *words, const json_t *rows)
+{
+    char *rest = NULL;
+
+    ck_assert_int_eq(cli_run(REPORT " --state=mirror", words), 0);
+    const char *line = strtok_r(cli_run_out, "\n", &rest);
+
+    JSON_EACH (rows, row) {
+        line = strtok_r(NULL, "\n", &rest);
+        ck_assert_msg(strstr(line, out_text_in(row, "kind")) != NULL, "%s", line);
+        ck_assert_int_eq(strstr(line, "no separation") != NULL,
+                         out_is(row, "separation", "no"));
+        ck_assert_int_eq(strstr(line, "separation not known") != NULL,
+                         out_is(row, "separation", "not known"));
+        JSON_EACH (json_object_get(row, "exceptions"), word)
+            ck_assert_msg(strstr(line, json_string_value(word)) != NULL, "%s", line);
+    }
+    if (json_array_size(rows) > 0) line = strtok_r(NULL, "\n", &rest);
+    ck_assert_msg(text_begins(line, "rows "), "%s", line);
+}
+
 static json_t *rows_of(const char *words)
 {
     json_t *audited = printed_rows(cli_run(REPORT " --json", words));
     json_t *mirrored = printed_rows(cli_run(REPORT " --json --state=mirror", words));
 
     ck_assert_msg(json_equal(audited, mirrored), "%s differs from a mirror", words);
+    if (text_begins(words, "approvals")) table_must_agree(words, audited);
     return audited;
 }
 
@@ -125,6 +148,21 @@ static void expect(const json_t *rows, size_t at, const char *pairs)
 
         ck_assert_msg(strncmp(found, value, size) == 0, "%s of row %zu is '%s', not '%s'", key,
                       at, found, value);
+    }
+}
+
+/* In the table of changes, an event of this type has the mark, also from a mirror. */
+static void change_must_be_marked(const char *type, const char *mark)
+{
+    for (int mirrored = 0; mirrored < 2; mirrored++) {
+        bool found = false;
+        char *rest = NULL;
+
+        ck_assert_int_eq(cli_run(REPORT, mirrored ? "changes --state=mirror" : "changes"), 0);
+        for (char *line = strtok_r(cli_run_out, "\n", &rest); line != NULL;
+             line = strtok_r(NULL, "\n", &rest))
+            found |= strstr(line, type) != NULL && text_ends(line, mark);
+        ck_assert_msg(found, "no %s is marked %s", type, mark);
     }
 }
 
@@ -191,7 +229,11 @@ START_TEST(a_row_joins_the_people_the_rule_and_the_service)
                    "\"principal/approver\"");
     ck_assert_int_eq(cli_run(REPORT " --excel", "approvals"), 0);
     ck_assert_mem_eq(cli_run_out, "\xff\xfe", 2);
-    ck_assert_int_eq(cli_run(REPORT, "approvals"), 0);
+    ck_assert_uint_eq(json_array_size(rows_of("approvals --from=2023-12")), 0);
+    ck_assert(
+        json_equal(rows_of("approvals --from=2023-11 --to=2023-12"), rows_of("approvals")));
+    ck_assert_int_eq(cli_run(REPORT " --verbose", "approvals"), 0);
+    ck_assert_ptr_null(strstr(cli_run_out, "\n    end  "));
     cli_must_print("service       recorded as deployed at endpoint/e from 2023-11-14");
 }
 END_TEST
@@ -297,6 +339,7 @@ START_TEST(an_ordinary_end_hides_no_other)
     expect(rows, 3, "end=other|ended=expired|ended_at=2024-02-22*|exceptions=no_approval*");
     expect(rows, 4, "end=other|ended=retired");
     expect(rows, 5, "end=ordinary|ended=retired");
+    change_must_be_marked("approval.granted", "compromised_key");
 }
 END_TEST
 
@@ -361,6 +404,7 @@ START_TEST(emergencies_and_overrides_are_marked)
     expect(rows, 4, "kind=emergency|version=model/a/version/2|served_at=endpoint/e");
     expect(rows_of("approvals --from=2023-11-16"), 2, "exceptions=override");
     ck_assert_uint_eq(json_array_size(rows_of("approvals --model=c")), 0);
+    change_must_be_marked("deployment.rolled_back", "emergency");
 }
 END_TEST
 

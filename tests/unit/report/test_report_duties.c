@@ -421,7 +421,7 @@ END_TEST
 /* People need not scroll past a compiled policy; programs get all of it. */
 START_TEST(brief)
 {
-    ck_assert_int_eq(cli_run("report changes --from-log=log"), 0);
+    ck_assert_int_eq(cli_run("report changes --from-log=log --verbose"), 0);
     ck_assert_ptr_null(strstr(cli_run_out, "policy=0a0"));
     ck_assert_ptr_nonnull(strstr(cli_run_out, "; see 'tally policy explain --version=1')"));
     ck_assert_int_eq(cli_run("report changes --from-log=log --csv"), 0);

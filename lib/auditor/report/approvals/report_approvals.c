@@ -1,5 +1,8 @@
 /* The report `approvals`: it prints the rows of the register (register.h). */
 #include "auditor/report/approvals/register.h"
+#include "auditor/report/rows/row_table.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
 
 struct approvals {
     struct approval_register *collector; /* NULL until it is needed */
@@ -45,9 +48,73 @@ static void approvals_close(struct report *report)
     if (approvals != NULL) register_close(approvals->collector);
 }
 
+/* ---- the table ---- */
+
+static const char *people_cell(const struct row *row, const struct row_texts *people)
+{
+    const char *cell = nullptr;
+
+    for (size_t i = 0; i < people->count; i++)
+        cell = row_list_add(row, cell, row_short_person(row, people->items[i]));
+    return cell;
+}
+
+/* A row that is no approval has those who acted instead. */
+static const char *approvers_cell(const struct row *row, const struct register_row *item)
+{
+    if (!register_is_approval(item)) return people_cell(row, &item->by);
+    const char *approvers = people_cell(row, &item->approvers);
+
+    return text_or_null(item->recipe) == nullptr ? approvers
+                                                 : row_list_add(row, approvers, item->recipe);
+}
+
+static const char *end_cell(const struct row *row, const struct register_row *item)
+{
+    enum { DATE_LENGTH = sizeof "2026-03-01" - 1 };
+    const bool has_ended = text_or_null(item->ended) != nullptr;
+    const uint64_t time_ms = has_ended ? item->ended_ms : item->expires_ms;
+
+    if (time_ms == 0) return item->ended;
+    return region_printf(row->region, "%s %.*s", has_ended ? item->ended : "expires",
+                         (int)DATE_LENGTH, OUT_TIME_MS(time_ms));
+}
+
+static const char *exceptions_cell(const struct row *row, const struct register_row *item)
+{
+    const char *cell = nullptr;
+
+    if (item->separation == SEPARATION_NO) cell = "no separation of duties";
+    if (item->separation == SEPARATION_NOT_KNOWN) cell = "separation not known";
+    for (size_t i = 0; i < item->exceptions.count; i++)
+        cell = row_list_add(row, cell, item->exceptions.items[i]);
+    return cell;
+}
+
+static void fill(const struct report *report, const struct row *row,
+                 const char *cells[ROW_CELLS_MAX])
+{
+    const struct register_row *item = row->members;
+
+    (void)report;
+    cells[0] = row_minute(row, item->time_ms);
+    cells[1] = register_kind_words[item->kind];
+    cells[2] = row_short_version(row, item->version);
+    cells[3] = item->environment;
+    cells[4] = people_cell(row, &item->authors);
+    cells[5] = approvers_cell(row, item);
+    cells[6] = end_cell(row, item);
+    cells[7] = exceptions_cell(row, item);
+}
+
+static const struct row_table_form table_form = {
+    {"TIME", "KIND", "VERSION", "ENVIRONMENT", "AUTHORS", "DECIDED BY", "END", "EXCEPTIONS"},
+    fill};
+
 const struct report_kind report_approvals = {
     .command = "report approvals",
     .layout = &register_layout,
+    .table_form = &table_form,
     .omits =
         "service that was neither recorded nor observed, and emergencies without an action",
     .uncut = true,

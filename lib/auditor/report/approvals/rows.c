@@ -57,7 +57,7 @@ static const struct row_column columns[] = {
     {"served_until", TIME_AT(struct register_row, served_until_ms)},
     {"service", TEXTS_AT(struct register_row, service), .has_lines = true},
     {"not_allowed", REFUSALS_AT(struct register_row, not_allowed)},
-    {"end", WORD_AT(struct register_row, end, register_end_words)},
+    {"end", WORD_AT(struct register_row, end, register_end_words), .is_repeat = true},
     {"ended", TEXT_AT(struct register_row, ended)},
     {"ended_at", TIME_AT(struct register_row, ended_ms)},
     {"why", TEXT_AT(struct register_row, why)},

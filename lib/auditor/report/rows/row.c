@@ -278,6 +278,12 @@ void row_read_store(struct row *row, struct naming_index *naming, const struct d
     const struct replay_item *item = row_record(row);
 
     if (item != NULL && shows_documents(item)) read_documents(row, &item->event, naming, store);
+    row_read_people(row, naming, store);
+}
+
+void row_read_people(struct row *row, struct naming_index *naming,
+                     const struct documents *store)
+{
     if (naming->subjects.map.count == 0) return; /* nobody has a name */
     /* Every format lists the names in the order in which the JSON mentions them. */
     for (size_t i = 0; i < row->layout->count; i++)

@@ -34,6 +34,9 @@ const struct row_column *row_json_column(const struct row_layout *layout, size_t
 /* Fill row->documents and row->people from a document store. */
 void row_read_store(struct row *row, struct naming_index *naming,
                     const struct documents *store);
+/* Likewise, but only row->people. */
+void row_read_people(struct row *row, struct naming_index *naming,
+                     const struct documents *store);
 
 /* Print a row for a terminal. */
 void row_print(FILE *out, const struct row *row);

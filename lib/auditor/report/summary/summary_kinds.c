@@ -6,9 +6,8 @@
 
 #include "auditor/report/approvals/register.h"
 #include "auditor/report/report.h"
-#include "auditor/report/rows/row.h"
+#include "auditor/report/rows/row_table.h"
 #include "base/assert.h"
-#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "ledger/views/service_words.h"
 
@@ -89,13 +88,6 @@ static void add_live(struct summary *summary, const struct row *row)
     }
 }
 
-static const char *minute_text(const struct row *row, uint64_t time_ms)
-{
-    enum { MINUTE_LENGTH = sizeof "2026-03-01T12:00" - 1 };
-
-    return region_printf(row->region, "%.*sZ", (int)MINUTE_LENGTH, OUT_TIME_MS(time_ms));
-}
-
 /* The words are few, because a summary has a line for each example. */
 static const char *observed_mark(const struct row *row, const struct row_observed *observed)
 {
@@ -113,7 +105,7 @@ static const char *overdue_mark(const struct row *row, const struct row_observed
 {
     if (observed->overdue_ms.value == 0 && observed->overdue_since_ms == 0) return "";
     return region_printf(row->region, " (overdue, last confirmed at %s)",
-                         minute_text(row, observed->confirmed_ms));
+                         row_minute(row, observed->confirmed_ms));
 }
 
 static void add_period(struct summary *summary, const struct row *row)
@@ -127,9 +119,9 @@ static void add_period(struct summary *summary, const struct row *row)
         const struct row_refusal *part = &refusals->items[i];
         const char *example = region_printf(
             row->region, "%s at %s%s, from %s until %s%s%s", version_text(row, version),
-            place_of(row), mark, minute_text(row, part->from_ms),
+            place_of(row), mark, row_minute(row, part->from_ms),
             part->until_ms == UINT64_MAX ? "the end of the log"
-                                         : minute_text(row, part->until_ms),
+                                         : row_minute(row, part->until_ms),
             way[0] == '\0' ? observed_mark(row, &part->observed) : "",
             overdue_mark(row, &part->observed));
 
@@ -216,7 +208,7 @@ static void add_approval(struct summary *summary, const struct row *row)
         .subject = either(version, either(cell(row, "served_at"), "a base or a data set")),
         .example = region_printf(row->region, "%s%s%s at %s", cell(row, "kind"),
                                  version[0] == '\0' ? "" : ", version ",
-                                 text_last_segment(version), minute_text(row, *time_ms))};
+                                 text_last_segment(version), row_minute(row, *time_ms))};
 
     for (size_t i = 0; i < exceptions->count; i++) {
         note.cause = exceptions->items[i];

@@ -366,8 +366,8 @@ static enum tally_err run(struct cli *cli)
 #define INTERVAL_OPTIONS                                                                       \
     OPTION_TEXT(                                                                               \
         "from", "TIME",                                                                        \
-        "start of the interval, inclusive, as a date or time in UTC, or an offset such "       \
-        "as -30d (default: genesis)"),                                                         \
+        "start of the interval, inclusive, as a month (2026-03), a date or a time in UTC, or " \
+        "an offset such as -30d (default: genesis)"),                                          \
         OPTION_TEXT("to", "TIME",                                                              \
                     "end of the interval, exclusive, in the same form (default: the end "      \
                     "of the log)")
@@ -503,8 +503,8 @@ static const struct cli_exit exits[] = {
 
 #define INTERVAL                                                                               \
     "\n\nThe interval is half-open: it contains the records with --from <= time < --to, by "   \
-    "the ledger's clock. A date without a time means the start of that day, so "               \
-    "--to=2026-04-01 includes all of March. If the interval ends after the newest record, "    \
+    "the ledger's clock. A month or a date means its start, so --from=2026-03 "                \
+    "--to=2026-04 is all of March. If the interval ends after the newest record, "             \
     "more records may still be added to it."
 
 #define REPORT(variable, word, table, line, text, example)                                     \
@@ -520,21 +520,25 @@ static const struct cli_exit exits[] = {
 
 REPORT(command_report_changes, "changes", events_options,
        "list every allowed event in a period",
-       "Lists the allowed events in ledger order, each with its signers, their keys and the "
-       "meaning of each signature. For denied events, use 'tally report denied'." INTERVAL,
-       " --from=2026-03-01 --to=2026-04-01");
-REPORT(command_report_approvals, "approvals", events_options,
-       "list each approval with its authors, approvers, rule, service and end",
-       "Prints the register of approvals. Each approval or renewal in the interval has a row "
-       "with the version's authors, the requester and the reason, the approvers or the recipe, "
-       "the rule, the results that counted, and who promoted it. The row also says where and "
-       "when the version served and how the approval ended, up to the end of the log.\n\n"
-       "'separation' says whether authors and approvers differed: yes, no or not known. It is "
-       "not known if a service recorded the version or a source of it without naming an "
-       "author. 'exceptions' marks emergencies, overrides, compromised keys, and service while "
-       "a check said no. Service without an approval, actions under an emergency and overrides "
-       "also have rows of their own." INTERVAL,
-       " --from=-30d --environment=production");
+       "Prints a table of the allowed events in ledger order. Its last column marks an event "
+       "that names an emergency, or that a compromised key signed. --verbose adds each event's "
+       "fields and documents, its signers' keys and the meaning of each signature. For denied "
+       "events, use 'tally report denied'." INTERVAL,
+       " --from=2026-03 --to=2026-04");
+REPORT(
+    command_report_approvals, "approvals", events_options,
+    "list the approvals of a period, with their authors, approvers and exceptions",
+    "Prints the register of approvals as a table, with a row for each approval or renewal in "
+    "the interval. --verbose, --csv and --json add the requester and the reason, the rule, "
+    "the results that counted, who promoted the version, and where and when it served. Its "
+    "service and its end are followed to the end of the log. 'tally pending' lists the "
+    "approvals that expire soon.\n\n"
+    "The exceptions are emergencies, overrides, compromised keys, service while a check said "
+    "no, and an author who was also an approver. That separation is not known if a service "
+    "recorded the version or a source of it without naming an author. Service without an "
+    "approval, actions under an emergency and overrides also have rows of their own." INTERVAL,
+    " --from=2026-03 --to=2026-04\n"
+    "tally report approvals --from=-30d --environment=production");
 REPORT(command_report_denied, "denied", events_options,
        "list every denied event and the rules that denied it",
        "Lists the events that authenticated principals submitted and the rules denied. A large "
