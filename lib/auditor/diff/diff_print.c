@@ -50,6 +50,7 @@ struct printer {
     size_t run_rows;       /* unless 0, the limit of each run; unchanged lines are left out */
     bool cut;              /* something of the current part was left out */
     bool folds;            /* the form DIFF_REVIEW stands for DIFF_FOLDED */
+    bool folds_tensors;    /* they are only counted */
     bool folds_nulls;      /* and the current file is a new configuration */
     size_t nulls;          /* settings of the current file that were left out */
 };
@@ -575,6 +576,8 @@ static int pass_of(const struct diff_file *file, bool by_priority)
 static size_t rows_for(const struct printer *printer, const struct diff_file *file,
                        size_t count, size_t later)
 {
+    /* Nobody has judged the prompts of a first version, so they are never cut. */
+    if (!printer->diff->has_from && turn_of(file) == TURN_PROMPT) return UINT32_MAX;
     const size_t share = ROWS_MAX / max_u64(count, 1);
     const size_t used = printer->rows + share * later;
     const size_t rows = max_u64(share, used < ROWS_MAX ? ROWS_MAX - used : 0);
@@ -667,9 +670,10 @@ static void print_tensor_counts(struct printer *printer, const struct diff_tenso
     put_count(&counts, reshaped, "reshaped");
     put_count(&counts, converted, "with another precision");
     put_count(&counts, tensors->other_values_count, "with other values only");
-    say(printer, "tensors", "%s; %lld in all",
+    say(printer, "tensors", "%s; %lld in all%s",
         line[0] == '\0' ? "none of those listed differs" : line + strlen(", "),
-        tensors->to_count);
+        tensors->to_count,
+        printer->folds_tensors && tensors->count > 0 ? "; --verbose lists them" : "");
 }
 
 static void print_tensors(struct printer *printer, const struct diff_tensors *tensors)
@@ -680,8 +684,8 @@ static void print_tensors(struct printer *printer, const struct diff_tensors *te
         return;
     }
     print_tensor_counts(printer, tensors);
-    if (printer->folds) return;
-    start_part(printer, TENSOR_ROWS_MAX);
+    if (printer->folds_tensors) return;
+    if (printer->diff->has_from) start_part(printer, TENSOR_ROWS_MAX);
     for (size_t i = 0; i < tensors->count; i++) {
         const struct diff_tensor *tensor = &tensors->items[i];
         char types[4096];
@@ -697,15 +701,18 @@ static void print_tensors(struct printer *printer, const struct diff_tensors *te
 
 /* ---- two artifacts ------------------------------------------------------------------- */
 
-static void print_artifacts(FILE *out, const struct diff_artifacts *diff, enum diff_form form,
-                            bool of_sources)
+static void print_artifacts(struct output *output, const struct diff_artifacts *diff,
+                            enum diff_form form, bool of_sources)
 {
+    FILE *out = output->out;
     struct printer printer = {.out = out,
                               .diff = diff,
                               .form = form == DIFF_FOLDED ? DIFF_REVIEW : form,
                               .width = WIDTH_MAX,
                               .rows_max = SIZE_MAX,
-                              .folds = form == DIFF_FOLDED};
+                              .folds = form == DIFF_FOLDED,
+                              .folds_tensors =
+                                  form == DIFF_FOLDED || (!diff->has_from && !output->verbose)};
     struct winsize window = {0};
 
     if (ioctl(fileno(out), TIOCGWINSZ, &window) == 0 && window.ws_col > 0 &&
@@ -717,17 +724,18 @@ static void print_artifacts(FILE *out, const struct diff_artifacts *diff, enum d
     JSON_EACH (summary, item)
         say(&printer, of_sources ? "source" : "changes", "%s", json_string_value(item));
     json_decref(summary);
-    if (diff->tensors.present) print_tensors(&printer, &diff->tensors);
+    if (diff->tensors.present && diff->has_from) print_tensors(&printer, &diff->tensors);
     print_files(&printer, &diff->files);
+    if (diff->tensors.present && !diff->has_from) print_tensors(&printer, &diff->tensors);
 }
 
-void diff_print(FILE *out, const struct json_t *diff, enum diff_form form)
+void diff_print(struct output *output, const struct json_t *diff, enum diff_form form)
 {
     struct region *region = region_open();
     const struct diff_artifacts artifacts = diff_typed_artifacts(diff, region);
 
-    print_artifacts(out, &artifacts, form, false);
-    if (compares_sources(&artifacts)) print_artifacts(out, artifacts.runs_on, form, true);
+    print_artifacts(output, &artifacts, form, false);
+    if (compares_sources(&artifacts)) print_artifacts(output, artifacts.runs_on, form, true);
     region_close(region);
 }
 

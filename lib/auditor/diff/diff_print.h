@@ -7,7 +7,6 @@
 #define DIFF_DIFF_PRINT_H
 
 #include <stdbool.h>
-#include <stdio.h>
 
 struct json_t;
 struct output;
@@ -24,8 +23,9 @@ enum diff_form {
 struct json_t *diff_summary(const struct json_t *diff);
 /* Returns the one of them that compares what prompts run on, or NULL. */
 struct json_t *diff_source_summary(const struct json_t *diff);
-/* Prints the summary, the tensors, and each file that differs. */
-void diff_print(FILE *out, const struct json_t *diff, enum diff_form form);
+/* Prints the summary, the tensors, and each file that differs. Without an earlier version, the
+ * files come first, and the tensors are only counted unless the output is verbose. */
+void diff_print(struct output *output, const struct json_t *diff, enum diff_form form);
 /* Prints the members `inputs` and `training`. */
 void diff_print_origins(struct output *output, const struct json_t *diff, enum diff_form form);
 /* Describes an item of `inputs`, as in "no longer trained on dataset/d"; NULL if it is kept. */

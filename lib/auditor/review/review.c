@@ -185,6 +185,27 @@ const char *review_optional_text(const struct review_work *work, const char *tex
 
 /* ---- questions about a request ---- */
 
+const char *review_arguments(const char *version, const char *environment,
+                             struct region *region)
+{
+    const char *model = version + strlen("model/");
+
+    return region_printf(region, "%.*s/%s --environment=%s", (int)strcspn(model, "/"), model,
+                         text_last_segment(version), environment);
+}
+
+bool review_has_pages(const struct review_query *query, const struct review *review)
+{
+    return review->requests_count == 1 || query->version != NULL;
+}
+
+bool review_meets_policy(const struct review_request *request)
+{
+    for (size_t i = 0; i < request->demands_count; i++)
+        if (request->demands[i].lacks != NULL) return false;
+    return true;
+}
+
 const char *review_turn_text(enum review_turn turn)
 {
     static const char *const texts[] = {

@@ -14,6 +14,7 @@
 
 #include "auditor/review/document_view.h"
 #include "auditor/review/dossier.h"
+#include "auditor/review/expiring_approvals.h"
 #include "auditor/review/jobs.h"
 #include "auditor/review/renewal.h"
 
@@ -132,6 +133,26 @@ struct review_documents {
     struct review_jobs jobs;            /* empty with `only_concerns` */
 };
 
+/* ---- advice, which review_advise() adds for the text ---- */
+
+struct review_people {
+    struct dossier_texts names; /* without "principal/" */
+    bool is_complete;           /* there is nobody else */
+};
+
+enum review_wait { REVIEW_FOR_NOBODY, REVIEW_FOR_VOTES, REVIEW_FOR_PROMOTION };
+
+/* A command is a whole line, or NULL if it is not advised. */
+struct review_advice {
+    const char *review, *approve, *reject, *promote, *answer;
+    const char *approve_group, *promote_group; /* only in the first request of a group */
+    /* The vote would count, but the ledger would deny it. This says why, or is "". Otherwise it
+     * is NULL. */
+    const char *denial;
+    enum review_wait waits_for;  /* the next step, if it is another person's */
+    struct review_people others; /* who can take it */
+};
+
 /* ---- the review ---- */
 
 /* What open and stuck requests have in common. */
@@ -167,6 +188,7 @@ struct review_request {
     struct review_metrics metrics;
     struct review_discussion discussion;
     const struct review_group *group; /* or NULL; only a list of a `brief` query has groups */
+    struct review_advice advice;
 
     /* These take several queries each, so they are all NULL in a brief review. */
     struct dossier *facts;               /* of the requested version */
@@ -186,6 +208,7 @@ struct review_stuck {
     struct review_heading heading;
     const char *why;    /* a clause for people */
     bool may_ask_again; /* a new request could succeed */
+    const char *advice; /* the command that replaces or withdraws it, or NULL */
 };
 
 /* An emergency to review, an erasure that is due, or a recipe to approve. */
@@ -194,7 +217,16 @@ struct review_duty {
     const char *subject;  /* of that event */
     const char *by;       /* its actor; "" for the root keys */
     uint64_t due_ms;      /* when the task is due */
-    const char *command;  /* the command line that completes it */
+    const char *command;  /* the start of the command line that completes it */
+    const char *advice;   /* the whole line, or NULL if it is not advised */
+    const char *denial;   /* why the ledger would deny it for now; NULL or "": not known */
+};
+
+/* How a kind of task is completed. */
+struct review_duty_form {
+    enum event_type type, completed_by;
+    const char *command, *subject_option;
+    const char *required; /* the further options, each after a space */
 };
 
 struct review {
@@ -205,6 +237,11 @@ struct review {
     struct review_duty *duties; /* in the node's order */
     size_t duties_count;
     size_t hidden; /* requests that are left out, because the person need not act on them */
+    /* Those of them that are not stuck, without facts and documents. */
+    struct review_request *unlisted;
+    size_t unlisted_count;
+    struct expiring_approvals expiring; /* empty unless the caller sets it */
+    size_t hidden_tasks;        /* duties and expiring approvals that are other people's */
     struct review_names *names; /* NULL unless the query is `with_documents` */
     struct region *region;      /* holds the review */
 };
@@ -246,6 +283,15 @@ TALLY_NODISCARD enum tally_err review_read(struct tally_client *client,
 /* Free a review. NULL is accepted. */
 void review_close(struct review *review);
 
+/* Return a version and an environment as commands take them. */
+const char *review_arguments(const char *version, const char *environment,
+                             struct region *region);
+/* Return NULL for a task of a newer node. */
+const struct review_duty_form *review_duty_form(enum event_type type);
+/* Does each request get a review page, instead of an entry in a list? */
+bool review_has_pages(const struct review_query *query, const struct review *review);
+/* Does the request meet every requirement? */
+bool review_meets_policy(const struct review_request *request);
 /* Return why a request does not wait for the person who asks, or NULL if it does. */
 const char *review_turn_text(enum review_turn turn);
 /* Is this the built-in requirement that a node lists only while a finding stops the version? */

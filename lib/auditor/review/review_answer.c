@@ -18,6 +18,12 @@ static const char *plural(size_t count)
     return count == 1 ? "" : "s";
 }
 
+static void print_each(struct output *output, const char *label,
+                       const struct dossier_texts *texts)
+{
+    for (size_t i = 0; i < texts->count; i++) out_line(output, label, "%s", texts->items[i]);
+}
+
 static void print_some(struct output *output, const char *label,
                        const struct dossier_texts *texts)
 {
@@ -25,7 +31,7 @@ static void print_some(struct output *output, const char *label,
 
     for (size_t i = 0; i < shown; i++) out_line(output, label, "%s", texts->items[i]);
     if (shown < texts->count)
-        out_line(output, label, "and %zu more; --full shows them", texts->count - shown);
+        out_line(output, label, "and %zu more; its review shows them", texts->count - shown);
 }
 
 /* ---- what is missing ---- */
@@ -126,10 +132,9 @@ static void print_warnings(struct output *output, const struct review_request *r
 
         out_line(output, "  warning", "%s", lines->named.items[i]);
         if (more > 0)
-            out_line(output, "", "and %zu more of this type; --full shows them", more);
+            out_line(output, "", "and %zu more of this type; its review shows them", more);
     }
-    for (size_t i = 0; i < lines->others.count; i++)
-        out_line(output, "  warning", "%s", lines->others.items[i]);
+    print_each(output, "  warning", &lines->others);
     print_some(output, "  warning", &lines->foldable);
 }
 
@@ -145,9 +150,54 @@ void review_answer_print(struct output *output, const struct review_request *req
     out_line(output, "  summary", "%s; %s, %zu warning%s", needs_text(request, region),
              lines.stops.count > 0 ? "stopped" : "no stop", count_warnings(&lines),
              plural(count_warnings(&lines)));
+    print_each(output, "  stop", &lines.stops);
+    print_each(output, "  missing", &unmet);
+    print_each(output, "  warning", &lines.named);
+    print_each(output, "  warning", &lines.others);
+    print_each(output, "  warning", &lines.foldable);
+    region_close(region);
+}
+
+void review_answer_print_others(struct output *output, const struct review_request *request)
+{
+    const struct review_people *others = &request->advice.others;
+    const size_t count = others->names.count;
+    const char *step =
+        request->advice.waits_for == REVIEW_FOR_VOTES ? "approve it" : "promote it";
+    char line[LINE_SIZE];
+    struct text text = text_begin(line, sizeof line);
+
+    if (request->advice.waits_for == REVIEW_FOR_NOBODY) return;
+    if (count == 0 && others->is_complete) {
+        out_line(output, "  waiting", "nobody else can %s at present", step);
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        const char *separator = i + 1 == count && others->is_complete ? " or " : ", ";
+
+        text_put(&text, "%sprincipal/%s", i == 0 ? "" : separator, others->names.items[i]);
+    }
+    if (!others->is_complete) text_put(&text, "%sanother person", count == 0 ? "" : " or ");
+    out_line(output, "  waiting", "for %s to %s", line, step);
+}
+
+static void print_list_steps(struct output *output, const struct review_request *request)
+{
+    if (request->advice.promote != NULL)
+        out_line(output, "  next", "%s", request->advice.promote);
+    review_answer_print_others(output, request);
+}
+
+void review_answer_print_unlisted(struct output *output, const struct review_request *request)
+{
+    struct region *region = region_open();
+    const struct lines lines = lines_of(request, region);
+
+    out_line(output, request->advice.promote != NULL ? "ready" : "yours", "%s: %s",
+             request->heading.arguments, needs_text(request, region));
     print_some(output, "  stop", &lines.stops);
-    print_some(output, "  missing", &unmet);
     print_warnings(output, request, &lines);
+    print_list_steps(output, request);
     region_close(region);
 }
 
@@ -227,30 +277,24 @@ static void print_entry(struct output *output, const struct review_request *requ
              needs_text(request, region));
     print_some(output, "  stop", &lines.stops);
     print_warnings(output, request, &lines);
-    if (request->discussion.to_answer)
-        out_line(output, "  waiting", "tally answer %s --comment=TEXT",
-                 request->heading.arguments);
+    if (request->advice.answer != NULL)
+        out_line(output, "  waiting", "%s", request->advice.answer);
     if (request->turn != REVIEW_WAITS)
         out_line(output, "  note", "%s", review_turn_text(request->turn));
+    print_list_steps(output, request);
     region_close(region);
 }
 
 void review_answer_print_group(struct output *output, const struct review_request *first)
 {
     const struct review_group *group = first->group;
-    const char *environment = first->heading.environment;
-    bool may_vote = false, may_promote = true;
+    const struct review_advice *advice = &first->advice;
 
-    for (size_t i = 0; i < group->count; i++) {
-        may_vote |= first[i].turn == REVIEW_WAITS && first[i].votes_missing > 0;
-        may_promote &= first[i].votes_missing == 0 && count_shortfalls(&first[i]) == 0;
-    }
     out_line(output, "group", "the next %zu requests are for forms of %s", group->count,
              group->source);
-    if (may_vote || may_promote)
-        out_line(output, may_vote ? "  answer" : "  next",
-                 "tally %s %s --conversions --environment=%s", may_vote ? "approve" : "promote",
-                 group->source, environment);
+    if (advice->approve_group != NULL)
+        out_line(output, "  answer", "%s", advice->approve_group);
+    if (advice->promote_group != NULL) out_line(output, "  next", "%s", advice->promote_group);
 }
 
 void review_answer_print_list(struct output *output, const struct review *review)

@@ -1,7 +1,7 @@
 /* review_answer - Prints the first screen of `tally pending` at a terminal.
  *
- * Whatever it leaves out, it counts. Every type of warning has a line, and so has a finding
- * that stops a version. One thread. */
+ * The review of one request has every stop and warning. A list has a line for every type of
+ * warning, and counts whatever it leaves out. One thread. */
 #ifndef REVIEW_REVIEW_ANSWER_H
 #define REVIEW_REVIEW_ANSWER_H
 
@@ -11,6 +11,10 @@ struct output;
 
 /* Print what a request that has `facts` lacks, its stops and its warnings. */
 void review_answer_print(struct output *output, const struct review_request *request);
+/* Print for whom a request waits, if its next step is another person's. */
+void review_answer_print_others(struct output *output, const struct review_request *request);
+/* Print a request that is the person's own, or that the person can promote. */
+void review_answer_print_unlisted(struct output *output, const struct review_request *request);
 /* Print the number of runs and misses of each suite that ran more than once. */
 void review_answer_print_runs(struct output *output, const struct dossier *facts);
 /* Print the totals of a review. */

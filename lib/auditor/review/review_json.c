@@ -336,6 +336,12 @@ static json_t *duty_json(const struct review_duty *duty)
     return object;
 }
 
+static json_t *expiring_json(const struct expiring_approval *approval)
+{
+    return json_pack("{s:s, s:s, s:o}", "version", approval->version, "environment",
+                     approval->environment, "expires", out_json_time(approval->expires_ms));
+}
+
 /* Adds the names of the people in `object`, and passes it on or releases it. */
 static enum tally_err finish_with_names(const struct review *review, json_t *object,
                                         json_t **ret_json, struct tally_diag *diag)
@@ -364,6 +370,8 @@ enum tally_err review_json(const struct review *review, struct json_t **ret_json
         out_append(object, "stuck", stuck_json(&review->stuck[i]));
     for (size_t i = 0; i < review->duties_count; i++)
         out_append(object, "others", duty_json(&review->duties[i]));
+    for (size_t i = 0; i < review->expiring.count; i++)
+        out_append(object, "expiring", expiring_json(&review->expiring.items[i]));
     out_put(object, "hidden", out_json_number(review->hidden));
     return finish_with_names(review, object, ret_json, diag);
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "auditor/review/review_work.h"
+#include "base/count.h"
 #include "base/text/text.h"
 #include "client/read/cluster.h"
 #include "client/workflow/discussion.h"
@@ -118,16 +119,13 @@ static struct review_heading heading_of(const struct review_work *work,
                                         const struct tally_approval *approval)
 {
     struct region *region = work->region;
-    const char *model = approval->version + strlen("model/");
     struct review_heading heading = {
         .act.by = region_strdup(region, approval->by),
         .act.time_ms = approval->time_ms,
         .act.event = hash_from(approval->request),
         .version = region_strdup(region, approval->version),
         .environment = region_strdup(region, approval->environment),
-        .arguments =
-            region_printf(region, "%.*s/%s --environment=%s", (int)strcspn(model, "/"), model,
-                          text_last_segment(approval->version), approval->environment),
+        .arguments = review_arguments(approval->version, approval->environment, region),
         .expires_ms = approval->expires_ms,
     };
 
@@ -329,13 +327,13 @@ static enum tally_err add_request(struct review_work *work, struct review *revie
         adopt_heading(work, review, &request.heading);
     enum tally_err err = add_discussion(work, &request);
 
+    if (err == TALLY_OK) err = add_demands(work, &request, approval, demand_facts);
     if (err != TALLY_OK) return err;
     if (!is_relevant(work, approval) && !request.discussion.to_answer) {
+        REGION_APPEND(review->region, review->unlisted, review->unlisted_count, request);
         review->hidden++;
         return TALLY_OK;
     }
-    err = add_demands(work, &request, approval, demand_facts);
-    if (err != TALLY_OK) return err;
     if (metrics != NULL) request.metrics = metrics_of(work, metrics);
     review_warn_of_units(work, &request);
     insert_request(review, &request);
@@ -358,26 +356,33 @@ static void add_stuck(const struct review_work *work, struct review *review,
     insert_stuck(review, &stuck);
 }
 
-/* Returns the command and the option that complete a task; NULL for a task of a newer node. */
-static const char *command_for(const struct tally_duty *duty)
+const struct review_duty_form *review_duty_form(enum event_type type)
 {
-    if (duty->type == EVENT_BREAKGLASS_OPENED) return "breakglass review --incident";
-    if (duty->type == EVENT_ERASURE_REQUESTED) return "erase execute --subject";
-    if (duty->type == EVENT_RECIPE_PROPOSED) return "recipe approve --recipe";
+    static const struct review_duty_form forms[] = {
+        {EVENT_BREAKGLASS_OPENED, EVENT_BREAKGLASS_REVIEWED, "breakglass review", "incident",
+         " --finding=FINDING --report=FILE"},
+        {EVENT_ERASURE_REQUESTED, EVENT_ERASURE_EXECUTED, "erase execute", "subject",
+         " --method=METHOD"},
+        {EVENT_RECIPE_PROPOSED, EVENT_RECIPE_APPROVED, "recipe approve", "recipe", ""},
+    };
+
+    for (size_t i = 0; i < COUNT(forms); i++)
+        if (forms[i].type == type) return &forms[i];
     return NULL;
 }
 
 static void add_duty(struct review *review, const struct tally_duty *sent)
 {
-    const char *command = command_for(sent);
+    const struct review_duty_form *form = review_duty_form((enum event_type)sent->type);
 
-    if (command == NULL) return;
+    if (form == NULL) return;
     const struct review_duty duty = {
         .type = (enum event_type)sent->type,
         .subject = region_strdup(review->region, sent->subject),
         .by = region_strdup(review->region, sent->by),
         .due_ms = sent->due_ms,
-        .command = region_printf(review->region, "tally %s=%s", command, sent->subject),
+        .command = region_printf(review->region, "tally %s --%s=%s", form->command,
+                                 form->subject_option, sent->subject),
     };
 
     REGION_APPEND(review->region, review->duties, review->duties_count, duty);

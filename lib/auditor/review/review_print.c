@@ -51,9 +51,11 @@ static void print_warnings(struct output *output, const struct review_request *r
 {
     struct region *region = region_open();
     const struct review_concerns concerns = concerns_of(request, region);
-    const struct dossier_texts warnings = concerns_lines(
-        &concerns, CONCERN_BIT(CONCERN_FAILED_DATA_CHECK) | CONCERNS_WARNINGS | CONCERNS_UNSEEN,
-        region);
+    const struct dossier_texts warnings =
+        concerns_lines(&concerns,
+                       CONCERN_BIT(CONCERN_FAILED_DATA_CHECK) | CONCERNS_WARNINGS |
+                           CONCERNS_UNSEEN | CONCERN_BIT(CONCERN_PICKLE),
+                       region);
 
     for (size_t i = 0; i < warnings.count; i++)
         out_line(output, "  warning", "%s", warnings.items[i]);
@@ -166,7 +168,7 @@ static void print_comparison(struct output *output, const struct review_request 
 {
     if (request->active != NULL)
         print_changes(output, &request->active->changes, request->diff);
-    diff_print(output->out, request->diff, form);
+    diff_print(output, request->diff, form);
     diff_print_origins(output, request->diff, form);
 }
 
@@ -411,9 +413,9 @@ static void print_unanswered(struct output *output, const struct review_request 
     const size_t count = request->discussion.unanswered;
     const char *questions_have = count == 1 ? "question has" : "questions have";
 
-    if (request->discussion.to_answer)
-        out_line(output, "  waiting", "%zu %s no answer yet: tally answer %s --comment=TEXT",
-                 count, questions_have, request->heading.arguments);
+    if (request->advice.answer != NULL)
+        out_line(output, "  waiting", "%zu %s no answer yet: %s", count, questions_have,
+                 request->advice.answer);
     else if (count > 0)
         out_line(output, "  waiting", "%zu %s no answer yet", count, questions_have);
 }
@@ -429,54 +431,66 @@ static void print_discussion(struct output *output, const struct review_request 
 
 /* ---- the policy and the next steps ---- */
 
-static void print_policy(struct output *output, const struct review_request *request)
+static void print_lacks(struct output *output, const struct review_request *request)
 {
-    if (request->tier != NULL)
-        out_line(output, "  tier", "%s: this risk tier selects the policy's requirements",
-                 request->tier);
     for (size_t i = 0; i < request->demands_count; i++) {
         const struct review_demand *demand = &request->demands[i];
 
-        if (demand->lacks == NULL)
-            out_line(output, "  policy", "requires %s", demand->text);
-        else
+        if (demand->lacks != NULL)
             out_line(output, "  policy", "requires %s: %s", demand->text, demand->lacks);
     }
 }
 
-static bool meets_policy(const struct review_request *request)
+static void print_met(struct output *output, const struct review_request *request)
 {
+    if (request->tier != NULL)
+        out_line(output, "  tier", "%s: this risk tier selects the policy's requirements",
+                 request->tier);
     for (size_t i = 0; i < request->demands_count; i++)
-        if (request->demands[i].lacks != NULL) return false;
-    return true;
+        if (request->demands[i].lacks == NULL)
+            out_line(output, "  policy", "requires %s", request->demands[i].text);
 }
 
 static void print_next_steps(struct output *output, const struct review_request *request)
 {
-    const char *arguments = request->heading.arguments;
-    const char *condition =
-        meets_policy(request) ? "" : "; once the other requirements are met";
+    const struct review_advice *advice = &request->advice;
 
-    if (request->votes_missing == 0)
-        out_line(output, "  next", "no approval is missing%s: tally promote %s", condition,
-                 arguments);
-    if (request->turn == REVIEW_WAITS) {
-        out_line(output, "  answer", "tally approve %s", arguments);
-        out_line(output, "  or", "tally reject %s --cause=CAUSE", arguments);
-    } else {
+    if (advice->promote != NULL)
+        out_line(output, "  next", "no approval is missing: %s", advice->promote);
+    else if (request->votes_missing == 0 && !review_meets_policy(request))
+        out_line(output, "  next",
+                 "no approval is missing, but the other requirements must be met first");
+    if (advice->approve != NULL) out_line(output, "  answer", "%s", advice->approve);
+    if (advice->denial != NULL)
+        out_line(output, "  note", "the ledger would deny your vote%s%s",
+                 advice->denial[0] == '\0' ? "" : ": ", advice->denial);
+    if (advice->reject != NULL)
+        out_line(output, advice->approve != NULL ? "  or" : "  answer", "%s", advice->reject);
+    if (request->turn != REVIEW_WAITS)
         out_line(output, "  note", "%s", review_turn_text(request->turn));
-    }
+    review_answer_print_others(output, request);
 }
 
 /* ---- the entries of a review ---- */
+
+/* The warnings at the top of a page have already said that a file can run code. */
+static struct dossier without_warnings(const struct dossier *facts)
+{
+    struct dossier rest = *facts;
+
+    rest.has_pickle = false;
+    return rest;
+}
 
 static void print_page(struct output *output, const struct review_request *request)
 {
     const bool has_documents = request->documents != NULL;
     const bool has_table = request->metrics.count > 0;
     const bool is_requested = !hash_is_zero(&request->heading.act.event);
+    const struct dossier origin = without_warnings(request->facts);
 
     print_heading(output, &request->heading);
+    print_lacks(output, request);
     print_warnings(output, request);
     if (request->last_approval != NULL) print_renewal(output, request);
     if (has_documents && is_requested) print_purpose(output, request);
@@ -487,7 +501,7 @@ static void print_page(struct output *output, const struct review_request *reque
     }
 
     if (has_documents) print_card(output, request, false);
-    dossier_print_origin(output, request->facts);
+    dossier_print_origin(output, &origin);
     if (has_documents) review_jobs_print(output, &request->documents->jobs);
     print_licences(output, request->facts);
     dossier_print_results(output, request->facts, has_table);
@@ -496,7 +510,7 @@ static void print_page(struct output *output, const struct review_request *reque
     print_decisions(output, request);
     if (has_documents) print_other_comments(output, request);
     print_discussion(output, request);
-    print_policy(output, request);
+    print_met(output, request);
     if (!request->is_past) print_next_steps(output, request);
 }
 
@@ -505,9 +519,12 @@ static void print_folded_page(struct output *output, const struct review_request
 {
     const bool has_documents = request->documents != NULL;
     const bool has_table = request->metrics.count > 0;
+    const struct dossier origin = without_warnings(request->facts);
 
     print_heading(output, &request->heading);
     review_answer_print(output, request);
+    if (has_documents && !hash_is_zero(&request->heading.act.event))
+        print_purpose(output, request);
     if (request->tier != NULL) out_line(output, "  tier", "%s", request->tier);
     print_in_use(output, request->active);
     if (has_table) print_first_metrics(output, &request->metrics);
@@ -517,14 +534,12 @@ static void print_folded_page(struct output *output, const struct review_request
     out_line(output, NULL, "%s", "");
 
     out_line(output, "details",
-             "add --full to see every input, tensor, setting, metric, run, "
+             "add --verbose to see every input, tensor, setting, metric, run, "
              "report and requirement, and the model card");
-    if (has_documents && !hash_is_zero(&request->heading.act.event))
-        print_purpose(output, request);
     if (request->last_approval != NULL) print_renewal(output, request);
     if (!review_is_unchanged(request)) print_comparison(output, request, DIFF_FOLDED);
     if (has_documents) print_card(output, request, true);
-    dossier_print_folded(output, request->facts, has_table);
+    dossier_print_folded(output, &origin, has_table);
     if (has_documents) review_jobs_print(output, &request->documents->jobs);
     print_decisions(output, request);
     if (has_documents) print_other_comments(output, request);
@@ -546,27 +561,38 @@ static void print_brief(struct output *output, const struct review_request *requ
     print_unanswered(output, request);
     if (request->turn != REVIEW_WAITS)
         out_line(output, "  note", "%s", review_turn_text(request->turn));
-    out_line(output, "  review", "tally pending %s", request->heading.arguments);
+    if (request->advice.promote != NULL)
+        out_line(output, "  next", "%s", request->advice.promote);
+    review_answer_print_others(output, request);
+    out_line(output, "  review", "%s", request->advice.review);
 }
 
 static void print_stuck(struct output *output, const struct review_stuck *stuck)
 {
-    const char *arguments = stuck->heading.arguments;
-
     print_heading(output, &stuck->heading);
     out_line(output, "  stuck", "%s; the request cannot be completed", stuck->why);
-    if (stuck->may_ask_again)
-        out_line(output, "  next", "request again: tally request %s", arguments);
-    else
-        out_line(output, "  next", "the requester can withdraw it: tally withdraw %s",
-                 arguments);
+    if (stuck->advice != NULL)
+        out_line(output, "  next", "%s: %s",
+                 stuck->may_ask_again ? "request again" : "the requester can withdraw it",
+                 stuck->advice);
 }
 
 static void print_duty(struct output *output, const struct review_duty *duty)
 {
     out_line(output, "due", "%s of %s by %s; respond by %s", event_type_name(duty->type),
              duty->subject, out_actor(duty->by), OUT_TIME_MS(duty->due_ms));
-    out_line(output, "  answer", "%s", duty->command);
+    if (duty->advice != NULL) out_line(output, "  answer", "%s", duty->advice);
+    if (text_or_null(duty->denial) != NULL)
+        out_line(output, "  note", "you cannot complete it now: %s", duty->denial);
+}
+
+static void print_expiring(struct output *output, const struct expiring_approval *approval)
+{
+    out_line(output, approval->has_expired ? "expired" : "expires",
+             "the approval of %s for %s, at %s%s", approval->version, approval->environment,
+             OUT_TIME_MS(approval->expires_ms),
+             approval->is_requested ? "; its renewal is requested" : "");
+    if (approval->command != NULL) out_line(output, "  renew", "%s", approval->command);
 }
 
 /* ---- the review ---- */
@@ -576,16 +602,28 @@ static bool found_nothing(const struct review_query *query, const struct review 
 {
     if (review->requests_count > 0) return false;
     if (query->version != NULL) return review->stuck_count == 0;
-    return review->duties_count == 0;
+    return review->duties_count + review->unlisted_count + review->expiring.count == 0;
+}
+
+/* Returns "" if nothing is hidden. */
+static const char *hidden_text(const struct review *review)
+{
+    const size_t count = review->hidden + review->hidden_tasks;
+    const char *noun = review->hidden_tasks == 0 ? "request" : "item";
+
+    if (count == 0) return "";
+    return region_printf(review->region,
+                         "%zu other %s%s not waiting for you; use --all to show %s", count,
+                         noun, count == 1 ? " is" : "s are", count == 1 ? "it" : "them");
 }
 
 static void print_nothing_found(struct output *output, const struct review_query *query,
-                                enum review_others others)
+                                enum review_others others, const char *hidden)
 {
     if (query->version == NULL)
-        out_line(output, NULL, "%s is pending for %s",
+        out_line(output, NULL, "%s is pending for %s%s%s",
                  others == REVIEW_OTHERS_UNKNOWN ? "no approval request or task" : "nothing",
-                 text_or(query->person, "anyone"));
+                 text_or(query->person, "anyone"), hidden[0] == '\0' ? "" : "; ", hidden);
     else if (query->environment == NULL)
         out_line(output, NULL, "%s has no open request", query->version);
     else
@@ -593,18 +631,9 @@ static void print_nothing_found(struct output *output, const struct review_query
                  query->environment);
 }
 
-static void print_hidden(struct output *output, size_t count)
-{
-    if (count == 1)
-        out_line(output, NULL, "1 other request is not waiting for you; use --all to show it");
-    else if (count > 1)
-        out_line(output, NULL,
-                 "%zu other requests are not waiting for you; use --all to show them", count);
-}
-
 static struct output output_with_names(const struct output *output, const struct review *review)
 {
-    struct output with_names = {.out = output->out};
+    struct output with_names = {.out = output->out, .verbose = output->verbose};
 
     if (review->names != NULL) {
         with_names.rewrite = review_names_rewrite;
@@ -617,15 +646,15 @@ static void print_summary(struct output *output, const struct review_query *quer
                           const struct review *review)
 {
     const size_t count = review->requests_count;
-    const bool has_pages = count == 1 || query->version != NULL;
+    const bool has_pages = review_has_pages(query, review);
 
     if (count + review->duties_count + review->stuck_count > 1)
         review_answer_print_totals(output, review);
     for (size_t i = 0; i < review->duties_count; i++) print_duty(output, &review->duties[i]);
     if (count > 1) review_answer_print_list(output, review);
     if (!has_pages && count > 0)
-        out_line(output, "review", "to review one, run for example: tally pending %s",
-                 review->requests[0].heading.arguments);
+        out_line(output, "review", "to review one, run for example: %s",
+                 review->requests[0].advice.review);
     for (size_t i = 0; has_pages && i < count; i++) {
         if (count > 1) out_line(output, NULL, "%s", "");
         print_folded_page(output, &review->requests[i]);
@@ -653,17 +682,22 @@ enum tally_err review_print(struct output *output, const struct review_query *qu
                             struct tally_diag *diag)
 {
     struct output with_names = output_with_names(output, review);
+    const char *hidden = hidden_text(review);
+    const bool is_empty = found_nothing(query, review) &&
+                          (others != REVIEW_OTHERS_LISTED || query->version != NULL);
 
     if (query->summarised)
         print_summary(&with_names, query, review);
     else
         print_all(&with_names, review);
-    if (found_nothing(query, review) &&
-        (others != REVIEW_OTHERS_LISTED || query->version != NULL))
-        print_nothing_found(output, query, others);
+    for (size_t i = 0; i < review->unlisted_count; i++)
+        review_answer_print_unlisted(&with_names, &review->unlisted[i]);
+    for (size_t i = 0; i < review->expiring.count; i++)
+        print_expiring(output, &review->expiring.items[i]);
+    if (is_empty) print_nothing_found(output, query, others, hidden);
     for (size_t i = 0; i < review->stuck_count; i++)
         print_stuck(&with_names, &review->stuck[i]);
-    print_hidden(output, review->hidden);
+    if (!is_empty && hidden[0] != '\0') out_line(output, NULL, "%s", hidden);
     return review_names_error(review->names, diag);
 }
 
@@ -710,7 +744,7 @@ static void print_then(struct output *output, const struct decided_review *decid
         print_folded_page(output, request);
     else
         print_page(output, request);
-    if (decision->kind == REVIEW_PROMOTION && !meets_policy(request))
+    if (decision->kind == REVIEW_PROMOTION && !review_meets_policy(request))
         out_line(output, "  note",
                  "the rules allowed the promotion; these lines do not count its recipe, its "
                  "signers or its batch");

@@ -11,9 +11,10 @@ struct output;
 enum review_others { REVIEW_OTHERS_NONE, REVIEW_OTHERS_LISTED, REVIEW_OTHERS_UNKNOWN };
 
 /* Print a request that has `facts` as a review page, and any other as an entry of a list.
- * `query` is the one that read the review. If it is `summarised`, the text begins with the
- * answer and folds the details. Errors: those of looking up people's names (review_names.h);
- * the text is then complete, but shows ids in place of names. */
+ * `query` is the one that read the review, and review_advise() must have run. If the query is
+ * `summarised`, the text begins with the answer and folds the details. Errors: those of looking
+ * up people's names (review_names.h); the text is then complete, but shows ids in place of
+ * names. */
 TALLY_NODISCARD enum tally_err review_print(struct output *output,
                                             const struct review_query *query,
                                             const struct review *review,

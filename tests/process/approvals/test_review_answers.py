@@ -126,7 +126,7 @@ def test_terminal(history):
 
         text = "\n".join(lines)
         check("lora_A" not in text and '": null' not in text and "3 settings that are null" in text, text)
-        check('"lora_alpha": 32' in text and "--full" in text, text)
+        check('"lora_alpha": 32' in text and "--verbose" in text, text)
         check(piped.index("at least 0.8: met") < piped.index('"revision": null'), piped)
         full = on_screen(f"pending {model}/1 --full")
         check(sum(line.startswith("  run ") for line in full) == piped.count("\n  run ") > 0, full)

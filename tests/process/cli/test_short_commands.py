@@ -66,7 +66,7 @@ def keys():
     expect(USAGE, "role grant --as-root --principal=bob --role=author", "--key=FILE is missing")
     expect(INVALID, "exec adapter --endpoint=chat --replica=one -- true", "requires --key")
     expect(0, f"request assistant/1 {HERE}")
-    check("assistant" in expect(0, "pending").out, "TALLY_KEY hides the requests that wait for others")
+    check("assistant" in expect(0, "pending").out, "TALLY_KEY hides the requests of its owner")
     Path("model.json").write_text(expect(0, "model create --model=m --owner=alice --risk-tier=low --draft").out)
     expect(0, "append model.json --ack=committed")
     secret = Path("alice").read_text().strip()

@@ -438,7 +438,7 @@ def the_server_is_not_trusted(entry):
         with scripted(status, body) as store:
             page = tally(f"pending --key=carol {store}", says="not covered").out
             check("no approval request or task is pending" in page, page)
-    tally("pending --key=carol", says="not covered: neither")
+    tally("pending --key=carol --verbose", says="not covered: neither")
     tally(f"pending --key=carol {STORE} --timeout=1", says="not covered: cannot reach")
 
 

@@ -266,7 +266,7 @@ START_TEST(inbox)
     ck_assert(strstr(cli_run_err, "waiting for you") == NULL);
     cli_as("approver", 0, "pending");
     cli_must_print(
-        "nothing is pending for principal/approver\n1 other request is not waiting for you");
+        "nothing is pending for principal/approver; 1 other request is not waiting for you");
     cli_as("approver", 0, "pending --all");
     cli_must_print("  note     you have already approved it");
     cli_as("author", 0, "pending --all");
@@ -294,12 +294,12 @@ START_TEST(stuck)
     ck_assert_int_eq(ledger_flush(run->ledger, NULL), TALLY_OK);
     cli_as("approver", 0, "pending");
     cli_must_print(
-        "nothing is pending for principal/approver\n1 other request is not waiting for you");
+        "nothing is pending for principal/approver; 1 other request is not waiting for you");
     cli_as("author", 0, "pending");
     cli_must_print(
         "nothing is pending for principal/author\nrequest    model/m/version/1 for ");
     cli_must_print("  stuck    the policy changed after the request was made");
-    cli_must_print("  next     request again: tally request m/1 --environment=production\n");
+    cli_must_print("  next     request again: tally request m/1 --environment=production ");
     cli_as("approver", TALLY_E_NOT_FOUND, APPROVE);
     cli_must_say("cannot be completed: the policy changed after the request was made");
     cli_as("author", 0, REQUEST);
@@ -317,7 +317,7 @@ START_TEST(stuck_for_good)
     cli_as("author", 0, "pending");
     cli_must_print("  stuck    the artifact is revoked");
     cli_must_print("the requester can withdraw it: tally withdraw m/1 "
-                   "--environment=production\n");
+                   "--environment=production --key=author --cluster=u\n");
     cli_as("author", 0, "withdraw --version=m/1 --environment=production");
     cli_as("author", 0, "pending --json");
     cli_must_print("\"stuck\": []");

@@ -36,9 +36,11 @@ START_TEST(emergency)
     cli_as("approver", 0, "pending");
     cli_must_print(
         "due        breakglass.opened of incident/i by principal/everyone; respond by "
-        "2023-11-20T00:00:00.000Z\n  answer   tally breakglass review "
-        "--incident=incident/i");
+        "2023-11-20T00:00:00.000Z\n");
     cli_as("everyone", 0, "breakglass close --incident=i");
+    cli_as("approver", 0, "pending");
+    cli_must_print(
+        "  answer   tally breakglass review --incident=incident/i --finding=FINDING");
     cli_as("everyone", TALLY_E_NOT_FOUND, "breakglass close --incident=i");
     cli_must_say("incident/i: there is no open breakglass.opened event");
     cli_as("approver", 0, "breakglass review --incident=i --finding=justified --report=report");
@@ -69,7 +71,7 @@ START_TEST(erasure)
            "erase request --subject=dataset/d --ground=no-purpose --due=1d "
            "--commitments=bytes/data");
     cli_as("author", 0, "pending");
-    cli_must_print("  answer   tally erase execute --subject=dataset/d\n");
+    cli_must_print("  answer   tally erase execute --subject=dataset/d --method=METHOD");
     cli_as("admin", 0, "retention set --subject=dataset/d --retention=ten-years");
 }
 END_TEST

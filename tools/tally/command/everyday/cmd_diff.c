@@ -42,7 +42,7 @@ static enum tally_err compare(struct cli *cli, const void *context, bool is_rehe
     cli_line(cli, "version", "%s, compared with %s",
              out_text_in(json_object_get(diff, "to"), "version"),
              from == NULL ? "nothing" : out_text_in(from, "version"));
-    diff_print(cli->output->out, diff, cli_flag(cli, "lines") ? DIFF_LINES : DIFF_WHOLE);
+    diff_print(cli->output, diff, cli_flag(cli, "lines") ? DIFF_LINES : DIFF_WHOLE);
     diff_print_origins(cli->output, diff, DIFF_WHOLE);
     return TALLY_OK;
 }
@@ -79,7 +79,7 @@ const struct cli_command command_diff = {
     .summary = "show everything that differs between two registered versions",
     .description =
         "OLD and NEW have the form MODEL/VERSION. Without OLD, everything is shown as "
-        "added.\n\n"
+        "added, and only --verbose lists the tensors.\n\n"
         "The command says whether the weights are the same, and names each added, changed and "
         "removed file. It compares text files by line, and JSON files and the metadata of "
         "tensor files by key. Where a document is missing, damaged or erased, it says that it "

@@ -5,13 +5,18 @@
 #include <unistd.h>
 
 #include "auditor/log/mirror/mirror.h"
+#include "auditor/review/review_advice.h"
 #include "auditor/review/review_json.h"
 #include "auditor/review/review_print.h"
+#include "base/os/setting.h"
+#include "base/scoped.h"
 #include "client/documents/documents_client.h"
 #include "client/workflow/workflow.h"
 #include "command/everyday/pending_signatures.h"
 #include "command/options.h"
 #include "command/rehearsed.h"
+#include "command/shell_word.h"
+#include "crypto/keys/job_key.h"
 
 /* ---- a decided review ---- */
 
@@ -100,15 +105,42 @@ static void mention_decided(struct cli *cli, const struct review_query *query)
              review_decision_word(decisions.chosen->kind));
 }
 
+struct asking {
+    struct review_query query;
+    struct review_reader reader;
+};
+
+/* The expiring approvals are read first, so that one rehearsal finds the reads of both. */
+static enum tally_err read_review(struct cli *cli, const struct asking *asking,
+                                  struct review **ret_review, struct tally_diag *diag)
+{
+    const struct review_query *query = &asking->query;
+    struct expiring_approvals expiring = {};
+
+    if (query->version == NULL)
+        TRY(cluster_tolerate(cli->cluster,
+                             expiring_approvals_read(cli->cluster, query->environment,
+                                                     cli->region, &expiring, diag)));
+    TRY(review_read(cli->cluster.client, query, ret_review, diag));
+    (*ret_review)->expiring = expiring;
+    if (cli_flag(cli, "json")) return TALLY_OK;
+    const enum tally_err err =
+        review_advise(cli->cluster, query, asking->reader, *ret_review, diag);
+
+    if (err != TALLY_OK) review_close(*ret_review);
+    return err;
+}
+
 /* A rehearsal prints too once it has the whole review, because that looks up the names. */
 static enum tally_err print_pending(struct cli *cli, const void *context, bool is_rehearsal)
 {
-    const struct review_query *query = context;
+    const struct asking *asking = context;
+    const struct review_query *query = &asking->query;
     const bool as_json = cli_flag(cli, "json");
     struct tally_diag diag = {""};
     struct review *review = NULL;
     struct json_t *json = NULL;
-    enum tally_err err = review_read(cli->cluster.client, query, &review, &diag);
+    enum tally_err err = read_review(cli, asking, &review, &diag);
 
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     const char *note = NULL;
@@ -127,7 +159,8 @@ static enum tally_err print_pending(struct cli *cli, const void *context, bool i
         err = review_print(cli->output, query, review, others, &diag);
     }
     (void)fflush(cli->output->out);
-    if (note != NULL) cli_note(cli, "%s", note);
+    /* Without a server, no event can wait on one. */
+    if (note != NULL && (partial || cli->output->verbose)) cli_note(cli, "%s", note);
     if (!as_json && review->requests_count == 0) mention_decided(cli, query);
     review_close(review);
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
@@ -138,12 +171,48 @@ static enum tally_err print_pending(struct cli *cli, const void *context, bool i
 
 static bool is_summarised(struct cli *cli)
 {
-    if (cli_flag(cli, "json") || cli_flag(cli, "full")) return false;
+    if (cli_flag(cli, "json") || cli->output->verbose) return false;
     return isatty(fileno(cli->output->out)) == 1;
+}
+
+/* Loads the key of the context or of $TALLY_KEY, which asks for no passphrase. A signer for
+ * jobs is not contacted. Anybody may read the list, so a bad key is no reason to fail. */
+static bool load_own_key(struct cli *cli, const char *path)
+{
+    struct tally_diag diag = {""};
+
+    if (job_key_is_url(path)) return false;
+    if (keyfile_user_load(path, &cli->key, &diag) == TALLY_OK) return true;
+    /* The path may be the secret itself by mistake, so it is not repeated. */
+    cli_note(cli, "warning: cannot read your key, so this lists everybody's items; 'tally "
+                  "whoami' says why");
+    return false;
+}
+
+/* JSON has everybody's items unless an option names a person, because scripts rely on that. */
+static void identify(struct cli *cli, struct asking *asking)
+{
+    const bool is_named = cli_any(cli, "key", "principal");
+    const char *own = is_named || cli_flag(cli, "json") ? NULL : setting("TALLY_KEY");
+    const char *option = "";
+
+    if (cli_flag(cli, "key") || (own != NULL && load_own_key(cli, own))) {
+        asking->reader.signer = &cli->key.signer;
+        asking->query.person = region_printf(cli->region, "principal/%s", cli->key.name);
+    }
+    if (asking->query.person == NULL) {
+        asking->query.person = "";
+        asking->reader.cannot_sign = own != NULL;
+    }
+    if (cli_flag(cli, "key"))
+        option = region_printf(cli->region, " --key=%s",
+                               shell_word(cli->region, cli_text(cli, "key")));
+    asking->reader.options = options_repeat_connection(cli, option);
 }
 
 static enum tally_err run(struct cli *cli)
 {
+    cli->output->verbose |= cli_flag(cli, "full");
     struct review_query query = {.environment = workflow_environment(&cli->context),
                                  .all = cli_flag(cli, "all"),
                                  .brief = !cli_flag(cli, "json"),
@@ -152,7 +221,6 @@ static enum tally_err run(struct cli *cli)
                                  .documents = cli_text(cli, "documents"),
                                  .documents_client = cli->context.documents};
     const bool decided = cli_flag(cli, "decided") || cli_flag(cli, "record");
-    char me[LIMIT_SUBJECT_SIZE + 1] = "";
 
     if (cli_flag(cli, "key") && cli_flag(cli, "principal"))
         return cli_invalid(cli, "give either --key or --principal, but not both");
@@ -168,24 +236,24 @@ static enum tally_err run(struct cli *cli)
     if (err != TALLY_OK) return err;
     if (decided) return print_decided(cli, &query);
     if (query.with_documents) documents_client_prepare(query.documents_client, query.documents);
-    if (cli_flag(cli, "key")) (void)snprintf(me, sizeof me, "principal/%s", cli->key.name);
-    if (query.person == NULL) query.person = me;
-    return rehearsed_run(cli, print_pending, &query);
+    struct asking asking = {.query = query};
+
+    identify(cli, &asking);
+    return rehearsed_run(cli, print_pending, &asking);
 }
 
 static const struct cli_option options[] = {
-    OPTION_TEXT("key", "FILE",
-                "show the items that are pending for the owner of this secret key, which also "
-                "opens the document store's server (default: for anyone)"),
+    OPTION_TEXT(
+        "key", "FILE",
+        "show the items that wait for the owner of this secret key (default: the key of "
+        "your context or $TALLY_KEY, except with --json)"),
     OPTION_TEXT("principal", "NAME",
                 "show the items that are pending for this principal, instead of --key"),
     OPTION_TEXT("version", "MODEL/VERSION",
                 "show the review page of each open request for this version"),
     OPTION_TEXT("environment", "NAME", "show only the requests for this environment"),
-    OPTION_FLAG(
-        "all", "also show requests that you have approved or for which your approval would not "
-               "count"),
-    OPTION_FLAG("full", "at a terminal, print every line instead of a summary, as in a pipe"),
+    OPTION_FLAG("all", "also show the requests, tasks and expiring approvals of other people"),
+    OPTION_FLAG("full", "print every line of a review, as --verbose does"),
     OPTION_FLAG("decided", "show the version's review as it was at its last promotion, "
                            "rejection or withdrawn request, and what has happened since"),
     OPTION_NUMBER("record", "N", 1, INT64_MAX,
@@ -208,23 +276,25 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_pending = {
     .name = "pending",
     CLI_OPTIONS(options),
-    .summary = "list the approval requests and tasks that are waiting for you",
+    .summary = "list what waits for you, and the approvals that expire soon",
     .description =
-        "The command lists the events that wait on the server for a signature, such as a "
-        "revocation, with the command that signs each. It also lists those that you have "
-        "signed, and says why the server has dropped one. It says so if it cannot ask a "
-        "server. "
-        "The open approval requests follow, and then the emergencies that have "
-        "not been reviewed and the erasures that are due.\n\n"
-        "With a version, or if only one request is listed, it prints the review page, which "
-        "docs/reference/review.md describes. --json always has all of its facts. Your own "
-        "requests that can no longer be completed are listed separately.\n\n"
-        "At a terminal, a list begins with totals and gives each request a short entry with "
-        "its warnings. A review page begins with what is missing, the stops, the warnings and "
-        "the scores, and folds the details.\n\n"
+        "The command lists your tasks: events to sign, requests to review or to promote, "
+        "emergencies to review, erasures that are due, and approvals that expire soon, with "
+        "the command that renews each. It also says for whom your own requests wait. It "
+        "advises a command only if the ledger allows it for your key in a dry run.\n\n"
+        "The key of your context, $TALLY_KEY or --key says who you are. Without a key, or with "
+        "--all, the list has everybody's requests. --json has everybody's items unless you "
+        "give --key or --principal.\n\n"
+        "An approval is listed in the last quarter of its lifetime, and at most 45 days before "
+        "its expiry, if its version serves or is the model's newest in that environment.\n\n"
+        "With a version, or if only one request is listed, the command prints the review "
+        "page, which docs/reference/review.md describes. The page begins with what the request "
+        "lacks, its warnings, its reason and its metrics. --verbose unfolds the details, and "
+        "--json always has all of the facts.\n\n"
         "The output is an unverified response from one node. 'tally report bundle' proves "
-        "the same facts from the whole log.",
-    .examples = "tally pending --key=alice\ntally pending credit-scorer/7\n"
+        "the same facts from the whole log. Events that wait for a signature are listed only "
+        "if they are on the server, and not if they exist only as a .pending file.",
+    .examples = "tally pending\ntally pending --all\ntally pending credit-scorer/7\n"
                 "tally pending credit-scorer/6 --decided",
     CLI_EXITS(exits),
     .run = run,

@@ -167,7 +167,7 @@ static const char variables[] =
     "  TALLY_SIGNER_TIMEOUT   seconds to wait for an external signer\n"
     "  TALLY_SANDBOX          the sandbox's directory, where --key=bob finds its key\n\n"
     "TALLY_KEY signs events, and opens the document store's server. It never stands for a\n"
-    "root key, and does not replace --key in exec, gateway, bench, pending, status,\n"
+    "root key, and does not replace --key in exec, gateway, bench, status,\n"
     "policy explain, or the append of an event that lists its signers.\n";
 
 #define X(name, value, retry, text) "  " #value "\t" text "\n"
