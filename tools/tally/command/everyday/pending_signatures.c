@@ -30,7 +30,7 @@ static bool lacks_key(const struct cli *cli, const struct pending *pending)
     const uint32_t count = pending_missing(pending, missing);
     struct tally_hash own;
 
-    if (!cli_flag(cli, "key")) return setting("TALLY_KEY") == NULL;
+    if (cli->key.signer.public_key == NULL) return setting("TALLY_KEY") == NULL;
     pubkey_id(pubkey_unwrap(cli->key.signer.public_key), &own);
     for (uint32_t i = 0; i < count; i++)
         if (hash_equal(&missing[i].key_id, &own)) return false;
@@ -64,7 +64,7 @@ static const char *drop_command(const struct listing *listing, const char *hash,
 
     return sign_command(cli, hash,
                         text_same(actor, listing->query->person) ? " --withdraw" : " --decline",
-                        !cli_flag(cli, "key"));
+                        cli->key.signer.public_key == NULL);
 }
 
 /* ---- reading ---- */
