@@ -317,12 +317,12 @@ def pending_groups():
     shown = at_terminal(TALLY, *listing.split()).text
     for command in re.findall(r"tally (approve g/.*)", piped):
         check(command in shown, shown)
-        asked = tally(command, "--key=bob", status=SIGNERS)
-        tally(command, "--key=bob", re.findall(r"--confirm=\w+", asked.text)[0])
+        asked = tally(command, status=SIGNERS)
+        tally(command, re.findall(r"--confirm=\w+", asked.text)[0])
     left = tally(listing).out
     check(re.findall(r"model/g/version/(\S+) for", left) == ["3"], left)
-    for command in re.findall(r"tally (promote g/\S+ --conversions.*)", tally(f"pending --key=alice {PRODUCTION}").out):
-        tally(command, "--key=carol")
+    for command in re.findall(r"tally (promote g/\S+ --conversions.*)", tally(f"pending --key=carol {PRODUCTION}").out):
+        tally(command)
     tally(f"check --version=g/2-b {PRODUCTION}")
 
 
