@@ -116,7 +116,7 @@ def a_folder_moves_to_the_bucket(s3: Service) -> None:
         Path("documents/sha256", digest[:2]).mkdir(parents=True, exist_ok=True)
         Path("documents/sha256", digest[:2], digest).write_bytes(content)
     move = f"documents restore documents --unreferenced {CONFIG}"
-    tally(move, says="0 missing")
+    tally(f"{move} --verbose", says="0 missing")
     check(objects(s3) == files("documents"), f"the layouts differ: {sorted(objects(s3))}")
     erase("private", "documents")
     tally(move, says="0 copied, 2 deleted")
