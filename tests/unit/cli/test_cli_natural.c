@@ -156,6 +156,13 @@ START_TEST(a_name_of_two_kinds_gets_both_commands)
 }
 END_TEST
 
+START_TEST(a_kind_in_place_of_a_model_gets_its_list)
+{
+    ck_assert_int_eq(cli_run("list bases --cluster=u"), TALLY_E_NOT_FOUND);
+    cli_must_say("'tally base list'");
+}
+END_TEST
+
 /* ---- a sentence ---- */
 
 START_TEST(every_written_reason_may_be_a_comment)
@@ -283,6 +290,7 @@ int main(void)
     tcase_add_test(team, a_name_of_two_kinds_gets_both_commands);
     tcase_add_loop_test(team, a_comment_is_stored_as_the_document, 0, COUNT(reasons));
     tcase_add_test(team, a_sentence_in_place_of_a_file_gets_the_command);
+    tcase_add_test(team, a_kind_in_place_of_a_model_gets_its_list);
     tcase_add_test(team, several_environments_are_listed);
     tcase_add_test(team, a_signer_with_two_keys_gets_the_choices);
     tcase_add_test(alone, every_written_reason_may_be_a_comment);
