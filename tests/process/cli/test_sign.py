@@ -206,7 +206,7 @@ def a_policy_shows_its_difference() -> None:
         "the request is not named",
     )
     page = both_say(digest, "alice publishes the policy sandbox", "0.92 -> 0.52")
-    check(len(page.splitlines()) < 12, page)
+    check(len(page.partition("dry run")[0].splitlines()) <= 6, page)
     notes = tally("bob", f"sign {digest}").err.splitlines()
     check(
         any("scorer" in note for note in notes) and len(notes) == len(set(notes)), notes

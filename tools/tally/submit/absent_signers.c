@@ -194,6 +194,7 @@ void absent_signers_tell(struct submit *submit, const struct batch_file *file, c
     if (submit->effects != NULL) submit_print_details(submit);
     if (people == NULL || output->verbose) submit_print_missing(output, &file->signing);
     out_next(output, "%s", command);
+    (void)fflush(output->out);
 }
 
 void submit_print_missing(struct output *output, const struct pending *pending)

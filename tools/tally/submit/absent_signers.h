@@ -16,8 +16,8 @@ void absent_signers_offer(struct submit *submit, struct batch_file *file);
  * file, or NULL if there is none. */
 void absent_signers_tell(struct submit *submit, const struct batch_file *file,
                          const char *path);
-/* Returns "carol and dan" in the file's region, or NULL unless a node knows a principal for each
- * missing signature. */
+/* Returns "carol and dan" in the file's region, or NULL unless a node knows a principal for
+ * each missing signature. */
 const char *absent_signers_names(struct tally_client *client, const struct batch_file *file);
 /* Adds `on_server` and `next` to the JSON result of such a command, and returns it. */
 struct json_t *absent_signers_json(const struct submit *submit, struct json_t *object);

@@ -30,7 +30,7 @@ struct event_phrase event_phrase_of(const struct event *event,
                                     const struct event_referents *referents,
                                     struct region *region);
 /* Returns the phrase for a signer, which rounds no time and shortens no subject whose kind is
- * in doubt. `unsaid` is the event as JSON (event_json_tree()). The function removes from it
+ * not evident. `unsaid` is the event as JSON (event_json_tree()). The function removes from it
  * the fields whose exact values follow from the phrase. */
 struct event_phrase event_phrase_exact(const struct event *event,
                                        const struct event_referents *referents,

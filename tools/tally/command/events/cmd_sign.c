@@ -1,5 +1,5 @@
-/* The command 'tally sign'. It shows the signer a summary of the events (signed_summary.h) and a
- * node's opinion of them, and then signs exactly the bytes that it has shown. */
+/* The command 'tally sign'. It shows the signer a summary of the events (signed_summary.h) and
+ * a node's opinion of them, and then signs exactly the bytes that it has shown. */
 #include <jansson.h>
 #include <string.h>
 

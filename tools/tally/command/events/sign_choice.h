@@ -21,8 +21,8 @@ TALLY_NODISCARD enum tally_err sign_choice_complete(struct cli *cli,
                                                     struct tally_hash *ret_hash);
 /* Lets a person at a terminal choose among the events that wait for the key's owner, and
  * otherwise only lists them. The command must be connected. Errors: TALLY_E_NOT_FOUND (none
- * waits), TALLY_E_IO (that is unknown), TALLY_E_SIGNERS (none was chosen), and OUTPUT_DONE after
- * the list of a dry run. */
+ * waits), TALLY_E_IO (that is unknown), TALLY_E_SIGNERS (none was chosen), and OUTPUT_DONE
+ * after the list of a dry run. */
 TALLY_NODISCARD enum tally_err sign_choice_offer(struct cli *cli, struct tally_hash *ret_hash);
 
 #endif

@@ -366,11 +366,15 @@ enum tally_err admin_batch_check(struct admin_batch *batch)
 
 /* ---- recording ---- */
 
-/* The sentence about a newcomer covers the events that follow the registration. */
+/* The sentence about a newcomer covers the events that follow it, except a delegation. */
 static void print_done(struct cli *cli, const struct event *events, uint32_t count)
 {
     for (uint32_t at = 0; at < count;) {
-        const uint32_t covered = events[at].type == EVENT_PRINCIPAL_REGISTERED ? count - at : 1;
+        uint32_t covered = 1;
+
+        while (events[at].type == EVENT_PRINCIPAL_REGISTERED && at + covered < count &&
+               events[at + covered].type != EVENT_DELEGATION_GRANTED)
+            covered++;
         const char *past = signed_headline(&events[at], covered, cli->region).past;
 
         cli_line(cli, NULL, "%c%s.", toupper((unsigned char)past[0]), past + 1);
@@ -572,6 +576,8 @@ enum tally_err admin_batch_submit(struct cli *cli, const struct batch_file *file
         if (cli->output->json && out_json(cli->output, json_incref(object)) != TALLY_OK)
             err = TALLY_E_IO;
         if (!cli->output->json && err == TALLY_OK) print_done(cli, file->events, file->count);
+        if (!cli->output->json && err == TALLY_OK && file->sequel != NULL)
+            print_done(cli, file->sequel->events, 1);
         if (!cli->output->json && cli->output->verbose) print_steps(&batch);
     }
     admin_batch_close(&batch);

@@ -91,7 +91,9 @@ static const char *value_text(const json_t *value, struct region *region)
     return list != NULL ? list : json_text(value, region);
 }
 
-static void add_payload(const struct summariser *summariser, const struct statement *statement)
+/* Adds either the hashes or the other fields, which a person wants to read first. */
+static void add_payload(const struct summariser *summariser, const struct statement *statement,
+                        bool hashes)
 {
     const struct event *event = statement->event;
     const struct event_message *rows = event_payload(event->type);
@@ -102,7 +104,7 @@ static void add_payload(const struct summariser *summariser, const struct statem
         const json_t *value = json_object_get(statement->payload, row->name);
         const char *text = NULL;
 
-        if (value == NULL) continue;
+        if (value == NULL || (row->form == FORM_HASH) != hashes) continue;
         if (row->form == FORM_ENUM)
             text = event_value_text(event->bytes, row->name, region_arena(region));
         if (row->form == FORM_TIME && json_is_integer(value))
@@ -138,7 +140,8 @@ static void statement_close(const struct summariser *summariser, struct statemen
     json_t *value;
 
     out_put_readers(statement->payload, event);
-    add_payload(summariser, statement);
+    add_payload(summariser, statement, false);
+    add_payload(summariser, statement, true);
     (void)json_object_del(statement->envelope, event_payload_name(event->type));
     for (size_t i = 0; i < COUNT(identity); i++)
         (void)json_object_del(statement->envelope, identity[i]);
