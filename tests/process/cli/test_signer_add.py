@@ -89,7 +89,7 @@ def with_an_absent_signer() -> None:
     log = state()[0]
     waiting = add("later", with_="bob.pub", status=SIGNERS)
     pending = Path("later.signer-add.pending")
-    check(f"put the signed file back at {pending}" in waiting.out, waiting.text)
+    check(f"put the signed file back at {pending}" in waiting.err, waiting.err)
     unsigned = pending.read_bytes()
     add("later", with_="bob.pub", status=SIGNERS)
     add("later", with_="bob.pub", roles="author", status=CONFLICT)

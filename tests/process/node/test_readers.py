@@ -341,7 +341,7 @@ def second_node(machines):
     done = machines.ask("n1", "env -u TALLY_CLUSTER tally reader revoke serving --key=alice")
     check(done.returncode == 1 and "--cluster" in done.stderr, f"a revocation that no node has: {done}")
     done = machines.ask("n1", "tally reader revoke serving --key=alice --with=bob.pub")
-    check("is not in force yet" in done.stdout, f"a revocation that stays pending: {done}")
+    check("is not in force yet" in done.stderr, f"a revocation that stays pending: {done}")
     done = machines.ask("n1", "tally reader revoke serving --key=alice")
     check(done.returncode == 0 and "another receipt" in done.stderr, f"a pending event blocks a stop: {done}")
     machines.type("n1", "tally reader revoke serving")  # the ledger already has it

@@ -151,8 +151,8 @@ START_TEST(a_missing_signer_is_named)
     ck_assert_int_eq(
         cli_run("revoke m/1 --cluster=u --key=approver --cause=safety --with=everyone.pub"),
         TALLY_E_SIGNERS);
-    cli_must_print("Revoking m/1 is not in force yet: it waits for everyone to sign.\n");
-    cli_must_print("only a file, which 'tally pending' does not list");
+    cli_must_say("Revoking m/1 is not in force yet: it waits for everyone to sign.\n");
+    cli_must_say("only a file, which 'tally pending' does not list");
 }
 END_TEST
 

@@ -6,6 +6,7 @@
 
 #include "auditor/status/identity.h"
 #include "base/os/setting.h"
+#include "base/text/inert.h"
 #include "base/text/text.h"
 #include "command/shell_word.h"
 #include "output/out.h"
@@ -122,12 +123,14 @@ static bool prints_result(const struct submit *submit)
     return !submit->output->json && !submit->options.is_step;
 }
 
-static void say(const struct submit *submit, const char *sentence)
+/* The command fails, and a script that discards its results must still learn why. */
+static void say(struct output *output, const char *sentence, struct region *region)
 {
-    if (prints_result(submit))
-        out_line(submit->output, NULL, "%s", sentence);
-    else
-        output_note(submit->output, "%s", sentence);
+    char *text = region_strdup(region, sentence);
+
+    (void)inert_copy(text_bytes(text), false, text);
+    (void)fflush(output->out);
+    (void)fprintf(output->err, "%s\n", text);
 }
 
 /* Returns the sentence about the file, or NULL if the server makes that needless. */
@@ -174,11 +177,13 @@ void absent_signers_tell(struct submit *submit, const struct batch_file *file, c
     const char *action = signed_headline(file->events, file->count, region).gerund;
     const char *place = describe_file(submit, file, path);
 
-    say(submit, region_printf(region, "%c%s is not in force yet: it waits %sfor %s to sign.",
-                              toupper((unsigned char)action[0]), action + 1,
-                              submit->on_server ? "on the server " : "",
-                              people != NULL ? people : "other keys"));
-    if (place != NULL) say(submit, place);
+    say(output,
+        region_printf(region, "%c%s is not in force yet: it waits %sfor %s to sign.",
+                      toupper((unsigned char)action[0]), action + 1,
+                      submit->on_server ? "on the server " : "",
+                      people != NULL ? people : "other keys"),
+        region);
+    if (place != NULL) say(output, place, region);
     if (path == NULL && !submit->on_server) return;
     const char *command =
         by_hash ? command_for_hash(submit, file)
