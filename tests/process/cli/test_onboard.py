@@ -93,7 +93,7 @@ def a_partial_result_is_completed() -> None:
 
 
 def a_passkey_joins() -> None:
-    sh("alice", "tally key invite p3 https://tally.example/", says="tally principal onboard")
+    sh("alice", "tally key invite p3 https://tally.example/", says="#/enrol/p3")
     ledger = re.findall(r"tally ledger ([0-9a-f]{64})", Path("ledger.trust").read_text(encoding="utf-8"))[0]
     file = SoftPasskey("p3", "ed25519").public_file("p3", bytes.fromhex(ledger))
     Path("p3.pub").write_text(file, encoding="utf-8")
