@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/os/file.h"
-#include "base/scoped.h"
 #include "base/text/leak.h"
 #include "base/text/lines.h"
 #include "base/text/text.h"
@@ -90,16 +89,10 @@ static enum tally_err stage_text(struct workflow_run *run, const char *kind,
                                  struct bytes content)
 {
     const struct event_field *field = notes_document(run->row);
-    struct document document;
 
     if (field == NULL || workflow_has(run, field->name))
         return workflow_commit(run, kind, content);
-    const enum tally_err err = document_of(content, NULL, &document, &run->diag);
-
-    if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
-    TRY(workflow_stage(run, kind, &document));
-    run->staged->need = NEED_ONLY_COPY;
-    return workflow_set_hash(run, field->name, run->staged->document.id.hash.bytes);
+    return workflow_stage_text(run, field->name, content);
 }
 
 /* The bytes are stored as they were given; only the checks skip a byte order mark. A stop must

@@ -15,7 +15,7 @@ enum { NOTES_SIZE_MAX = 64 * 1024, NOTES_OPTIONS = 2 };
  * type, or NULL if it takes neither. */
 const struct workflow_option *notes_options(enum event_type type);
 /* Return the field of the row's written reason or report, or NULL. On the command line, a
- * comment becomes that document if no file is given. The field is not salted. */
+ * comment becomes that document if no file is given. */
 const struct event_field *notes_document(const struct workflow *row);
 /* Stage the text of these options, if one is given. Errors, reported: TALLY_E_INVALID,
  * TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY, and those of files. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/os/clock.h"
+#include "base/scoped.h"
 #include "base/text/leak.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -160,7 +161,19 @@ bool workflow_may_commit(const struct workflow_run *run, const char *kind)
            event_document(&named, kind) != NULL;
 }
 
-/* Finds the commitment of this kind in the earlier attempt, unless the store shows that it is
+/* A field's digest has no salt, so a short text gets one on a last line. */
+#define SALT_LABEL "\nsalt "
+enum { LINE_SALT_BYTES = 16, SALT_LINE_SIZE = sizeof SALT_LABEL + 2 * LINE_SALT_BYTES };
+
+static bool has_content(const struct document *document, struct bytes content)
+{
+    const size_t size = content.size + (document->id.salted ? 0 : SALT_LINE_SIZE);
+
+    return document->size == size &&
+           bytes_equal(content, bytes_of(document->data, content.size));
+}
+
+/* Finds the document with this role in the earlier attempt, unless the store shows that it is
  * for other content. The earlier attempt has stored the document if it could. If it went on
  * and kept the document in the private store, *ret_kept receives that document. */
 static bool find_earlier(struct workflow_run *run, const char *kind, struct bytes content,
@@ -180,7 +193,7 @@ static bool find_earlier(struct workflow_run *run, const char *kind, struct byte
     if (event_is_stop(run->before) || need == NEED_OPTIONAL) {
         if (workflow_default_store(run, &store, NULL) == TALLY_OK &&
             get(run, &store, &earlier->id, ret_kept) == TALLY_OK)
-            return bytes_equal(content, bytes_of(ret_kept->data, (size_t)ret_kept->size));
+            return has_content(ret_kept, content);
     }
     enum tally_err err = workflow_store(run, &store, NULL);
     if (err == TALLY_OK) err = get(run, &store, &earlier->id, &stored);
@@ -191,7 +204,7 @@ static bool find_earlier(struct workflow_run *run, const char *kind, struct byte
                      kind, err == TALLY_E_NOT_FOUND ? "is not in" : "cannot be read from");
         return true;
     }
-    const bool same = bytes_equal(content, bytes_of(stored.data, (size_t)stored.size));
+    const bool same = has_content(&stored, content);
     document_free(&stored);
     return same;
 }
@@ -231,6 +244,37 @@ static enum tally_err commit_content(struct workflow_run *run, const char *kind,
 enum tally_err workflow_commit(struct workflow_run *run, const char *kind, struct bytes content)
 {
     return commit_content(run, kind, content, (struct bytes){0}, NEED_ONLY_COPY);
+}
+
+enum tally_err workflow_stage_text(struct workflow_run *run, const char *field,
+                                   struct bytes content)
+{
+    struct document document = {0};
+    struct tally_hash hash;
+
+    if (!find_earlier(run, field, content, NEED_ONLY_COPY, &hash, &document)) {
+        uint8_t salt[LINE_SALT_BYTES];
+        char digits[2 * sizeof salt + 1];
+
+        document_free(&document);
+        secret_random(salt, sizeof salt);
+        bytes_hex(salt, sizeof salt, digits);
+        const char *text = arena_printf(run->arena, "%.*s" SALT_LABEL "%s\n", (int)content.size,
+                                        content.data, digits);
+        const enum tally_err err =
+            text == NULL ? TALLY_E_NO_MEMORY
+                         : document_of(text_bytes(text), NULL, &document, &run->diag);
+
+        if (err != TALLY_OK) return context_fail(run->context, err, &run->diag);
+        hash = document.id.hash;
+    }
+    if (document.data != NULL) {
+        TRY(workflow_stage(run, "comment", &document));
+        run->staged->need = NEED_ONLY_COPY;
+    } else if (!event_is_stop(run->before)) {
+        TRY(workflow_store_failure(run));
+    }
+    return workflow_set_hash(run, field, hash.bytes);
 }
 
 enum tally_err workflow_commit_derived(struct workflow_run *run, const char *kind,

@@ -51,7 +51,11 @@ bool workflow_may_commit(const struct workflow_run *run, const char *kind);
  * in the default store. Errors, reported: TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err workflow_commit(struct workflow_run *run, const char *kind,
                                                struct bytes content);
-/* The same for a document made from the files of run->manifest. Its salt is derived from
+/* The same for the document of a field, such as "report_digest". The salt is a line that
+ * follows the text, so that nobody can confirm a guess of it. */
+TALLY_NODISCARD enum tally_err workflow_stage_text(struct workflow_run *run, const char *field,
+                                                   struct bytes content);
+/* Like workflow_commit(), for a document made from the files of run->manifest. Its salt is derived from
  * their `list`, run->subject and run->now_ms (docs/spec/formats.md, "Derived salts"). With
  * `optional`, the private store keeps it if the shared one cannot take it. */
 TALLY_NODISCARD enum tally_err workflow_commit_derived(struct workflow_run *run,

@@ -14,6 +14,7 @@
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
 #include "support/command/cli_team.h"
+#include "support/command/ledger_cluster.h"
 
 #define CONNECTION " --cluster=u --ack=committed"
 
@@ -191,22 +192,33 @@ static const char *const reasons[][2] = {
     {nullptr, "annotate model/m --kind=minutes"},
 };
 
-START_TEST(a_comment_is_stored_as_the_document)
+/* The second run resumes the event that waits for rob, and so must find the same salt. */
+START_TEST(a_comment_is_stored_as_the_document_and_cannot_be_guessed)
 {
-    struct document text;
+    static const char command[] =
+        "%s --comment=Mistaken. --documents=store --key=ria --with=%s "
+        "--out=receipt --cluster=u";
+    char digest[2 * TALLY_HASH_BYTES + 1];
+    struct document guess;
 
     if (reasons[_i][0] != nullptr) team_do("rob", "%s", reasons[_i][0]);
     cli_as("ria", CLI_USAGE, reasons[_i][1]);
     cli_must_say("--comment=TEXT");
-    ck_assert_int_eq(document_of(text_bytes("Mistaken."), nullptr, &text, nullptr), TALLY_OK);
-    team_do("ria+rob", "%s --comment=Mistaken. --draft", reasons[_i][1]);
-    cli_must_print(OUT_HEX(text.id.hash.bytes));
-    team_do("ria+rob", "%s --comment=Mistaken. --documents=store", reasons[_i][1]);
-    ck_assert_msg(cli_run("documents get %s --documents=store --out=text",
-                          OUT_HEX(text.id.hash.bytes)) == 0,
-                  "%s", cli_run_err);
-    ck_assert(bytes_equal(cli_run_read("text"), text_bytes("Mistaken.")));
-    document_free(&text);
+    ck_assert_int_eq(cli_run(command, reasons[_i][1], "rob.pub"), TALLY_E_SIGNERS);
+    ck_assert_msg(cli_run(command, reasons[_i][1], "rob") == 0, "%s", cli_run_err);
+    ck_assert_int_eq(cli_run("log --json --cluster=u --from=%llu",
+                             (unsigned long long)ledger_size(ledger_cluster.run.ledger) - 1),
+                     0);
+    const char *field = strstr(cli_run_out, "digest\":\"");
+
+    ck_assert_msg(field != nullptr, "%s", cli_run_out);
+    (void)snprintf(digest, sizeof digest, "%.64s", field + strlen("digest\":\""));
+    ck_assert_int_eq(document_of(text_bytes("Mistaken."), nullptr, &guess, nullptr), TALLY_OK);
+    ck_assert_str_ne(digest, OUT_HEX(guess.id.hash.bytes));
+    document_free(&guess);
+    ck_assert_msg(cli_run("documents get %s --documents=store", digest) == 0, "%s",
+                  cli_run_err);
+    cli_must_print("Mistaken.\nsalt ");
 }
 END_TEST
 
@@ -288,7 +300,8 @@ int main(void)
     tcase_add_test(team, every_command_and_kind_gets_a_command_that_runs);
     tcase_add_test(team, a_model_may_have_the_name_of_a_kind);
     tcase_add_test(team, a_name_of_two_kinds_gets_both_commands);
-    tcase_add_loop_test(team, a_comment_is_stored_as_the_document, 0, COUNT(reasons));
+    tcase_add_loop_test(team, a_comment_is_stored_as_the_document_and_cannot_be_guessed, 0,
+                        COUNT(reasons));
     tcase_add_test(team, a_sentence_in_place_of_a_file_gets_the_command);
     tcase_add_test(team, a_kind_in_place_of_a_model_gets_its_list);
     tcase_add_test(team, several_environments_are_listed);

@@ -658,9 +658,8 @@ static size_t offer_comment(const struct workflow *row, struct cli_option *to, s
         to[count++] = (struct cli_option)OPTION_TEXT(NOTES_COMMENT, "TEXT", "");
     for (struct cli_option *option = to; option < to + count; option++) {
         if (text_same(option->name, NOTES_COMMENT))
-            option->text = keep_help_text("a text for the document store; it replaces --%s, "
-                                          "and then its hash has no salt",
-                                          name);
+            option->text =
+                keep_help_text("a text for the document store; it can replace --%s", name);
         if (!text_same(option->name, name) || !option->required) continue;
         option->required = false;
         option->unless = comment;

@@ -27,7 +27,7 @@ struct phrase_row {
 };
 
 #define TO_RELEASE(command)                                                                    \
-    "to end the quarantine, run: tally " command " --report=FILE --with=PERSON"
+    "to end the quarantine, run: tally " command " --comment=TEXT --with=PERSON"
 
 static const char see_status[] = "see what is serving: tally status";
 static const char see_request[] = "see what the request needs: tally pending {subject}";
@@ -225,7 +225,7 @@ static const struct phrase_row rows[] = {
     /* Incidents and emergencies. */
     {EVENT_INCIDENT_OPENED, .text = "opened the incident {name}[ about {about}]",
      .next = "when it is resolved, run: tally incident close {name} --resolution=RESOLUTION "
-             "--report=FILE"},
+             "--comment=TEXT"},
     {EVENT_INCIDENT_UPDATED, .text = "updated the incident {name}"},
     {EVENT_INCIDENT_CLOSED, .text = "closed the incident {name}"},
     {EVENT_BREAKGLASS_OPENED,
@@ -235,7 +235,7 @@ static const struct phrase_row rows[] = {
              "breakglass close {name}"},
     {EVENT_BREAKGLASS_CLOSED, .text = "closed the emergency of the incident {name}",
      .next = "somebody else reviews it: tally breakglass review {name} "
-             "--finding=FINDING --report=FILE"},
+             "--finding=FINDING --comment=TEXT"},
     {EVENT_BREAKGLASS_REVIEWED, .text = "reviewed the emergency of the incident {name}"},
 
     /* Retention. */
@@ -244,7 +244,7 @@ static const struct phrase_row rows[] = {
              "{subject} --method=destroyed --with=PERSON,PERSON"},
     {EVENT_ERASURE_EXECUTED, .text = "recorded the erasure of documents about {subject}"},
     {EVENT_HOLD_PLACED, .text = "placed the legal hold {name}[ on {scope}][ until {until_ms}]",
-     .next = "to end the hold, run: tally hold release {name} --order=FILE --with=PERSON"},
+     .next = "to end the hold, run: tally hold release {name} --comment=TEXT --with=PERSON"},
     {EVENT_HOLD_RELEASED, .text = "released the legal hold {name}"},
     {EVENT_RETENTION_SET, .text = "set a retention period for {subject}"},
 };
