@@ -207,7 +207,7 @@ def a_failure_names_the_users_and_reaches_the_review() -> None:
     check(listed == [(name, "passed", "alice"), (name, "passed", "carol")], listed)
     check("failed_data_check" not in tally("pending scorer/11 --json").out, "the concern outlasts the failure")
     tally(said[said.index("dataset quarantine") :].splitlines()[0] + " --key=alice")
-    tally("show dataset/loans", "in quarantine")
+    tally("show dataset/loans", "quarantined")
 
 
 def a_retracted_failure_is_not_listed() -> None:

@@ -60,7 +60,7 @@ def status_shows_each() -> None:
     killed = found["gates"][1]
     check(killed["replicas"]["enforcing"] == killed["replicas"]["overdue"] == 1, f"the counts are wrong: {killed}")
     check(killed["weakest_replica"] == "dead" and killed["last_renewal"], f"the killed gate is not named: {killed}")
-    text = good("tally", "status").out
+    text = good("tally", "status", "--verbose").out
     print(text)
     for part in ("endpoint/bare  no gate known", "endpoint/open  fail-open", "1 overdue, 1 enforcing"):
         check(part in text, f"the text lacks '{part}'")

@@ -65,7 +65,7 @@ COMMANDS = [
     Read("environment list", "", "production"),
     Read("endpoint list", "", "mail refused"),
     Read("incident list", "", "outage"),
-    Read("show", "trainer", "principal/trainer service"),
+    Read("show", "principal/trainer", "service"),
     Read("show", "model/zoo", "active"),
     Read("delegation list", "", "principal/trainer principal/author active"),
     Read("cluster status", "", "n2 demo"),

@@ -44,7 +44,7 @@ static const struct {
     {"log --cluster=u --limit=0", "--limit=0: the value must be a whole number from 1 to"},
     {"log --cluster=u --limit=-1", "--limit=-1: the value must be a whole number from 1 to"},
     {"log --cluster=u --limit=1k", "--limit=1k: the value must be a whole number from 1 to"},
-    {"log --cluster=u --from=99999999999999999999", "give an index from 0 on"},
+    {"get --cluster=u --index=99999999999999999999", "a whole number from 0 to"},
     {"bench --cluster=u --key=k --batch=4097",
      "--batch=4097: the value must be a whole number from 1 to 4096"},
     {"genesis new --config=c --out=o --stolen-keys=7", "a whole number from 0 to 6"},

@@ -168,7 +168,8 @@ START_TEST(a_mistyped_environment)
                          TALLY_E_NOT_FOUND);
         cli_must_say("'moon' is not among the environments: production\n");
     }
-    ck_assert_int_eq(cli_run("pending --cluster=u --environment=prodution --json"), 0);
+    ck_assert_int_eq(cli_run("pending --cluster=u --environment=prodution --json"),
+                     TALLY_E_NOT_FOUND);
     cli_must_say("did you mean the environment 'production'");
     ck_assert_ptr_null(strstr(cli_run_out, "did you mean"));
     ck_assert_int_eq(cli_run("show m/9 --cluster=u --environment=production"),

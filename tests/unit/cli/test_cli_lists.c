@@ -208,6 +208,7 @@ START_TEST(show_takes_any_subject_or_a_unique_name)
     refuses("show base/nothing", TALLY_E_NOT_FOUND, "'tally base list'");
     refuses("show base", TALLY_E_INVALID, "lacks the name");
     refuses("list cop", TALLY_E_NOT_FOUND, "did you mean model/copy?");
+    refuses("pending --principal=an", TALLY_E_NOT_FOUND, "did you mean principal/ann?");
     refuses("delegation list an", TALLY_E_NOT_FOUND, "did you mean principal/ann?");
 }
 END_TEST

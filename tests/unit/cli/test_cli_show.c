@@ -239,7 +239,7 @@ END_TEST
 
 START_TEST(another_kind_of_subject_is_not_called_a_model)
 {
-    const char *const subjects[] = {"code/none", "principal/nobody", "model/n"};
+    const char *const subjects[] = {"code/none", "principal/none", "model/n"};
 
     open_with_version(LEVEL_NEWEST);
     for (size_t i = 0; i < sizeof subjects / sizeof subjects[0]; i++) {

@@ -14,7 +14,6 @@ enum { TIMEOUT_MS = 1000 };
 static bool may_be_mistyped(const struct cli *cli, enum tally_err err)
 {
     if (text_same(cli->command->name, "environment register")) return false;
-    if (err == TALLY_OK) return text_same(cli->command->name, "pending"); /* it lists nothing */
     if (err == TALLY_E_DENIED) return cli_any(cli, "list"); /* a single denial has the hint */
     return err == TALLY_E_NOT_FOUND || err == TALLY_E_INVALID || err == TALLY_E_MALFORMED;
 }

@@ -16,6 +16,7 @@
 #include "command/options.h"
 #include "command/rehearsed.h"
 #include "command/shell_word.h"
+#include "command/subjects/known.h"
 #include "crypto/keys/job_key.h"
 
 /* ---- a decided review ---- */
@@ -233,6 +234,8 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK) err = cli_subject(cli, SUBJECT_PRINCIPAL, &query.person);
     if (err == TALLY_OK) err = cli_subject(cli, SUBJECT_VERSION, &query.version);
     if (err == TALLY_OK) err = options_connect(cli, true);
+    if (err == TALLY_OK) err = known_require(cli, SUBJECT_PRINCIPAL);
+    if (err == TALLY_OK) err = known_require(cli, SUBJECT_ENVIRONMENT);
     if (err != TALLY_OK) return err;
     if (decided) return print_decided(cli, &query);
     if (query.with_documents) documents_client_prepare(query.documents_client, query.documents);
@@ -269,8 +272,8 @@ static const struct cli_option options[] = {
     CLI_CLIENT,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_NOT_FOUND,
-     "the key file does not exist, the version is not registered, or it has no such decision"},
+    {TALLY_E_NOT_FOUND, "the key file does not exist, a name is not registered, or the version "
+                        "has no such decision"},
     {TALLY_E_TIMEOUT, "no node answered in time"},
 };
 const struct cli_command command_pending = {

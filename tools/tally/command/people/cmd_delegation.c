@@ -34,7 +34,7 @@ static enum tally_err run(struct cli *cli)
     enum tally_err err = cli_subject(cli, SUBJECT_PRINCIPAL, &service);
 
     if (err == TALLY_OK) err = options_connect(cli, true);
-    if (err == TALLY_OK && service != NULL) err = known_find(cli, service, false, &service);
+    if (err == TALLY_OK) err = known_require(cli, SUBJECT_PRINCIPAL);
     if (err != TALLY_OK) return err;
     err = validity_read(cli->cluster, EVENT_DELEGATION_GRANTED, service, cli->arena, &list,
                         &diag);

@@ -271,3 +271,11 @@ enum tally_err known_find(struct cli *cli, const char *text, bool may_be_future,
              hint_for_subject(cli, *ret_subject));
     return TALLY_OK;
 }
+
+enum tally_err known_require(struct cli *cli, enum event_subject_kind kind)
+{
+    const char *subject = nullptr;
+
+    TRY(cli_subject(cli, kind, &subject));
+    return subject == nullptr ? TALLY_OK : known_find(cli, subject, false, &subject);
+}

@@ -14,6 +14,9 @@
  * ambiguous), and those of the client. */
 TALLY_NODISCARD enum tally_err known_find(struct cli *cli, const char *text, bool may_be_future,
                                           const char **ret_subject);
+/* Refuses the option that is named after this kind, such as --principal, if it is given and
+ * names nothing. Errors: those of cli_subject() and known_find(). */
+TALLY_NODISCARD enum tally_err known_require(struct cli *cli, enum event_subject_kind kind);
 /* Prints that a subject or a bare name is unknown, with a similar one if there is any. Returns
  * TALLY_E_NOT_FOUND. */
 enum tally_err known_refuse(struct cli *cli, const char *text);
