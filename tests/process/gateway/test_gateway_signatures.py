@@ -203,7 +203,7 @@ def a_shell_lists_and_signs(client):
     shown = tally(command + " --dry-run", says="would be allowed").out
     check("| It leaks.\n" in shown and "\nsigned" not in shown and "\x1b" not in shown and "safety" in shown, shown)
     check(listed(client) == [entry], "a dry run has changed the request")
-    tally(command + " --out=revoked", says="revoked")
+    tally(command + " --out=revoked", says="Revoked scorer/2")
     check(Path("revoked").exists(), "there is no receipt")
     check(run("tally", "check", "--version=scorer/2", "--environment=production").status, "the version may still run")
     tally(f"documents get {comment} --key=carol {STORE} --out=comment")
