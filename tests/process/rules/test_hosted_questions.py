@@ -90,7 +90,7 @@ def the_api_names_an_application():
         record("deploy-activate", {**place, "hosted": "gpt-4o"}, 400)
         record("deploy-activate", place)
         record("observe", {**place, "method": "files"})
-        expect(0, "status", "api  help/1  production  observed")
+        expect(0, "status", "api  help/1  production  live, observed")
         period = {"kind": "drift", "from": "2020-01-01T00:00:00Z", "outcome": "within", "report": root}
         record("monitor", {**place, **period})
         tally(f"check --endpoint=api --strict {ANY}")
