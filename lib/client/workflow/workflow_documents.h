@@ -55,9 +55,9 @@ TALLY_NODISCARD enum tally_err workflow_commit(struct workflow_run *run, const c
  * follows the text, so that nobody can confirm a guess of it. */
 TALLY_NODISCARD enum tally_err workflow_stage_text(struct workflow_run *run, const char *field,
                                                    struct bytes content);
-/* Like workflow_commit(), for a document made from the files of run->manifest. Its salt is derived from
- * their `list`, run->subject and run->now_ms (docs/spec/formats.md, "Derived salts"). With
- * `optional`, the private store keeps it if the shared one cannot take it. */
+/* Like workflow_commit(), for a document made from the files of run->manifest. Its salt is
+ * derived from their `list`, run->subject and run->now_ms (docs/spec/formats.md, "Derived
+ * salts"). With `optional`, the private store keeps it if the shared one cannot take it. */
 TALLY_NODISCARD enum tally_err workflow_commit_derived(struct workflow_run *run,
                                                        const char *kind, struct bytes content,
                                                        struct bytes list, bool optional);

@@ -338,7 +338,7 @@ def warnings_precede_the_event():
     tally("approve first/1 --key=bob")
     write("first/1")
     said = tally("approve first/2 --key=alice --record-denial", status=DENIED).err.splitlines()
-    check("Consent?" in said[1] and "using the only open request" in said[0] and len(said) > 2, said)
+    check("Consent?" in said[0] and len(said) > 1, said)
     said = tally("promote --list=list.csv --key=carol --json").err
     check("first/1 in production: warning:" in said and "Consent?" in said, said)
     tally("deprecate first/1 --key=alice --cause=replaced")

@@ -218,8 +218,8 @@ def deploy(endpoint: str, *numbers: int) -> None:
 
 def check_live(endpoint: str, number: int) -> None:
     said = run("tally", "status").out
-    lines = [line for line in said.splitlines() if line.split()[:2] == ["yes", f"endpoint/{endpoint}"]]
-    check(len(lines) == 1 and f"m/version/{number}" in lines[0], said)
+    lines = [line for line in said.splitlines() if line.split()[:2] == ["yes", endpoint]]
+    check(len(lines) == 1 and f" m/{number} " in lines[0], said)
 
 
 def a_rollback_is_not_undone() -> None:

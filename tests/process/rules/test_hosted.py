@@ -51,7 +51,7 @@ def prompts_are_compared():
         Path(name).mkdir()
         Path(name, "system.txt").write_text(f"{name} give refunds\n")
     expect(0, "base register --key=alice --base=mini --hosted=openai:gpt-4o-mini", "can change without a record")
-    expect(0, "base register --key=alice --base=big --hosted=openai:big", "--base=base/big --hosted=PROVIDER:ID")
+    expect(0, "base register --key=alice --base=big --hosted=openai:big", "--base=big --hosted=PROVIDER:ID")
     expect(INVALID, f"{REGISTER} --model=scorer --version=1 --hosted={TUNED} adapter", "has weights")
     tally(f"{REGISTER} --model=scorer --version=1 --hosted={TUNED.removeprefix('openai:')} --out=v1.tlog-proof never")
     tally("verify v1.tlog-proof never")

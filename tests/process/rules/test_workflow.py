@@ -50,7 +50,7 @@ class Story:
 def people(story):
     """A second approver comes, and a policy that wants two."""
     good("tally", "keygen", "--name=bob", "--out=bob", cwd=story.dir)
-    story.by("admin", "principal register --principal=bob --kind=human", says="tally key enrol --principal=bob")
+    story.by("admin", "principal register --principal=bob --kind=human", says="tally key enrol bob")
     story.by("admin", "key enrol --principal=bob --public-key=bob.pub")
     story.by("admin", "role grant --principal=bob --role=approver --expires=365d")
     story.write("story.yaml", POLICY)

@@ -80,7 +80,7 @@ def test_answers(logs):
             "tally", "trust", "witness", f"--trust={logs.trust}", "--add=" + witness.status()["line"], f"--out={strict}"
         )
         for source in witness.copy.url, folder / "log":
-            audited = good("tally", "audit", f"--from-log={source}", f"--trust={strict}")
+            audited = good("tally", "audit", f"--from-log={source}", f"--trust={strict}", "--verbose")
             check("satisfy the trust file" in audited.out, audited.text)
     (folder / "cosigned").unlink()
     lost = run("tally", "witness", "run", log.option, folder)

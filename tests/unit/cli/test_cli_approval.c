@@ -75,7 +75,7 @@ START_TEST(to_production)
     cli_must_say("denied: the policy requires 2 votes by people with role approver, excluding "
                  "any requester or author");
     cli_as("everyone", 0, APPROVE);
-    cli_must_print("Next: tally promote m/1 --environment=production");
+    cli_must_print("runs: tally promote m/1 --environment=production");
     cli_as("everyone", 0, PROMOTE);
     cli_must_print("Next: tally deploy start m/1 --endpoint=ENDPOINT");
     cli_as("everyone", TALLY_E_DENIED, PROMOTE);

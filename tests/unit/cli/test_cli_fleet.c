@@ -98,7 +98,7 @@ START_TEST(observed_artifact_is_retired)
     ck_assert_int_ne(cli_run("status --cluster=u"), 0);
     AS("everyone", 0, "deploy retire --endpoint=e --root=bytes");
     ck_assert_int_eq(cli_run("status --cluster=u"), 0);
-    cli_must_print("model/a/version/1");
+    cli_must_print(" a/1 ");
 }
 END_TEST
 

@@ -178,7 +178,7 @@ START_TEST(a_base_has_its_own_phrases_and_needs_two_people)
     team_do("val", "incident open 17 --severity=high --kind=harm");
     team_do("ria", "quarantine base/b --cause=security --incident=17");
     cli_must_print("Quarantined the base model b.");
-    cli_must_print("tally release base/b --report=FILE");
+    cli_must_print("tally release base/b --comment=TEXT");
     team_denied("ria", "two_persons", "release base/b --report=report");
     team_do("ria+rob", "release base/b --report=report");
     cli_must_print("Recorded the release of the base model b from one quarantine.");

@@ -14,7 +14,6 @@
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
 #include "support/command/cli_team.h"
-#include "support/command/ledger_cluster.h"
 
 #define CONNECTION " --cluster=u --ack=committed"
 
@@ -192,12 +191,13 @@ static const char *const reasons[][2] = {
     {nullptr, "annotate model/m --kind=minutes"},
 };
 
-/* The second run resumes the event that waits for rob, and so must find the same salt. */
+/* Each later run resumes the event that waits for rob, and so must find the same salt. */
 START_TEST(a_comment_is_stored_as_the_document_and_cannot_be_guessed)
 {
     static const char command[] =
         "%s --comment=Mistaken. --documents=store --key=ria --with=%s "
         "--out=receipt --cluster=u";
+    static const char key[] = "digest\": \"";
     char digest[2 * TALLY_HASH_BYTES + 1];
     struct document guess;
 
@@ -205,14 +205,12 @@ START_TEST(a_comment_is_stored_as_the_document_and_cannot_be_guessed)
     cli_as("ria", CLI_USAGE, reasons[_i][1]);
     cli_must_say("--comment=TEXT");
     ck_assert_int_eq(cli_run(command, reasons[_i][1], "rob.pub"), TALLY_E_SIGNERS);
-    ck_assert_msg(cli_run(command, reasons[_i][1], "rob") == 0, "%s", cli_run_err);
-    ck_assert_int_eq(cli_run("log --json --cluster=u --from=%llu",
-                             (unsigned long long)ledger_size(ledger_cluster.run.ledger) - 1),
-                     0);
-    const char *field = strstr(cli_run_out, "digest\":\"");
+    ck_assert_int_eq(cli_run(command, reasons[_i][1], "rob.pub --draft"), 0);
+    const char *field = strstr(cli_run_out, key);
 
     ck_assert_msg(field != nullptr, "%s", cli_run_out);
-    (void)snprintf(digest, sizeof digest, "%.64s", field + strlen("digest\":\""));
+    (void)snprintf(digest, sizeof digest, "%.64s", field + strlen(key));
+    ck_assert_msg(cli_run(command, reasons[_i][1], "rob") == 0, "%s", cli_run_err);
     ck_assert_int_eq(document_of(text_bytes("Mistaken."), nullptr, &guess, nullptr), TALLY_OK);
     ck_assert_str_ne(digest, OUT_HEX(guess.id.hash.bytes));
     document_free(&guess);

@@ -25,7 +25,8 @@ static void teardown(void)
 START_TEST(honest_log)
 {
     ck_assert_msg(audit_rows_audit() == 0, "%s", cli_run_err);
-    ck_assert_ptr_nonnull(strstr(cli_run_out, "its signatures satisfy the trust file"));
+    ck_assert_ptr_null(strstr(cli_run_out, "checkpoint"));
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "\naudit passed: "));
     ck_assert_int_eq(cli_run("audit --from-log=log"), 0);
     ck_assert_ptr_nonnull(strstr(cli_run_out, "signatures not checked (no --trust)"));
     ck_assert_int_eq(cli_run("audit --from-log=log --json"), 0);

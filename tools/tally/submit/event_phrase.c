@@ -240,7 +240,7 @@ static const struct phrase_row rows[] = {
 
     /* Retention. */
     {EVENT_ERASURE_REQUESTED, .text = "requested the erasure of documents about {subject}",
-     .next = "destroy your own copies and their salts, and then run: tally erase execute "
+     .next = "destroy your own copies, with any FILE.salt, and then run: tally erase execute "
              "{subject} --method=destroyed --with=PERSON,PERSON"},
     {EVENT_ERASURE_EXECUTED, .text = "recorded the erasure of documents about {subject}"},
     {EVENT_HOLD_PLACED, .text = "placed the legal hold {name}[ on {scope}][ until {until_ms}]",

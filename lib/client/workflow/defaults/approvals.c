@@ -309,7 +309,8 @@ static void suggest_next_step(struct workflow_run *run, const struct tally_appro
     else if (lacks_more_than_votes(row))
         text_put(&next, "see what its promotion still needs: tally pending %s", version);
     else
-        text_put(&next, "tally promote %s --environment=%s", version, row->environment);
+        text_put(&next, "whoever may promote it runs: tally promote %s --environment=%s",
+                 version, row->environment);
 }
 
 /* Refer to the change request of --change, which must be about the version's model. */

@@ -728,6 +728,8 @@ static const struct cli_option options[] = {
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
+    {TALLY_E_INVALID,
+     "an option is invalid, or a part of a hash is ambiguous or cannot be confirmed"},
     {TALLY_E_MALFORMED, "the file is not a .pending file, or is damaged"},
     {TALLY_E_SIGNATURE, "a signature in the file does not verify"},
     {TALLY_E_NOT_FOUND, "a file does not exist, or no event with this hash waits for you"},
@@ -739,8 +741,6 @@ static const struct cli_exit exits[] = {
     {TALLY_E_DENIED, "with --dry-run or HASH: the event would be denied, or was denied"},
     {TALLY_E_SIGNERS, "the key is not one of the event's required signers, or you have chosen "
                       "or confirmed no event"},
-    {TALLY_E_INVALID,
-     "an option is invalid, or a part of a hash is ambiguous or cannot be confirmed"},
     {TALLY_E_ACCESS, "the server refuses you, or you may not withdraw or decline the event"},
 };
 const struct cli_command command_sign = {

@@ -279,8 +279,8 @@ static const struct cli_exit read_exits[] = {
 static const struct cli_exit log_exits[] = {
     {TALLY_E_INVALID, "the options conflict, or a name is invalid or ambiguous; or, with "
                       "--complete, the subject is missing or invalid"},
-    {TALLY_E_NOT_FOUND, "the subject or the actor is not registered, and has no record"},
     {TALLY_E_PROOF, "with --complete: a record is missing or was altered"},
+    {TALLY_E_NOT_FOUND, "the subject or the actor is not registered, and has no record"},
     {TALLY_E_TIMEOUT, "no node answered in time"},
     {TALLY_E_STALE, "the node was replaced in a recovery; or, with --complete, its proof is "
                     "too old, or the trust file is out of "
