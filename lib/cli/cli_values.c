@@ -134,7 +134,8 @@ void cli_begin(struct cli *cli)
         cli->output->verbose = true;
     output_begin(cli->output);
     cli->context = cli->output->reporter;
-    if (cli_any(cli, "dry-run")) cli->context.say_routine = NULL; /* it shows every choice */
+    /* A preview shows every choice that the command has made. */
+    if (cli_any(cli, "dry-run", "draft")) cli->context.say_routine = NULL;
     cli->context.options = cli->options;
     cli->context.options_count = cli->command->options_count;
     cli->context.directory = cli->arguments[0];

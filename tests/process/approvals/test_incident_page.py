@@ -128,7 +128,7 @@ def open_and_contain(person):
     act(person, SERVING + " [data-action=quarantine]", "as part of the incident inc-2026-0042", cause="privacy")
     check(reason() == "quarantined", reason())
     act(person, "[data-action=roll-back]", "replaces scorer 2 with scorer 1", cause="safety", reason="Back to 1.")
-    check("version/1" in good("tally", "status").out, "the rollback has not happened")
+    check(" scorer/1 " in good("tally", "status").out, "the rollback has not happened")
     act(person, "[data-action=quarantine-data]", "quarantine the data set loans", "inc-2026-0042", cause="privacy")
     act(person, "[data-action=update-incident]", 'the severity "low"', status="contained", severity="low")
     person.visit(PAGE, ".page-header a.mark.proven")

@@ -95,16 +95,16 @@ def environments():
     expect(USAGE, f"{promote} --recipe=r", "--environment=NAME is missing", "production, eu")
     for line in "ask scorer/1 --comment=Why?", "reject scorer/1 --cause=safety":
         expect(0, f"{line} --key=bob --dry-run", f"{only} production")
-    expect(0, "approve scorer/1 --key=bob --json", f"{only} production")
+    expect(0, "approve scorer/1 --key=bob --json --verbose", f"{only} production")
     request = expect(0, "request scorer/1 --environment=eu --json").json()["event_hash"]
     expect(USAGE, promote, "2 open requests", "production", "eu")
     expect(INVALID, "approve scorer/1 --key=bob", "--environment")
-    check(only not in expect(0, "approve scorer/1 --key=bob --environment=eu").text, "a needless note")
+    check(only not in expect(0, "approve scorer/1 --key=bob --environment=eu --verbose").text, "a needless note")
     expect(0, f"{promote} --request={request} --dry-run", "scorer/1 for eu")
     expect(0, "withdraw scorer/1 --environment=eu")
 
     # A retry completes the promotion that was signed, although another request is open by then.
-    pending = expect(SIGNERS, f"{promote} --with=bob.pub --json", f"{only} production").json()["pending"]
+    pending = expect(SIGNERS, f"{promote} --with=bob.pub --json --verbose", f"{only} production").json()["pending"]
     expect(0, "request scorer/1 --environment=eu")
     expect(0, f"sign --key=bob {pending}")
     expect(0, f"{promote} --with=bob.pub", "scorer/1 for production")

@@ -101,7 +101,7 @@ def page():
     check(request()["comments"][0]["by"] == "principal/carol", "JSON has no plain id")
     plain = tally("pending --json --no-documents").out
     check("Zoë" not in plain and "Say why" not in plain and "It scores" not in plain, plain)
-    tally("pending --version=scorer/1 --environment=staging", says="has no open request")
+    tally("pending --version=scorer/1 --environment=staging", status=NOT_FOUND, says="is not registered")
     tally("pending --version=scorer/9", status=NOT_FOUND)
 
 

@@ -27,7 +27,7 @@ def expect(status, line, *texts):
 
 
 def versions():
-    expect(0, "register scorer/1 --base=tiny-llama adapter", "receipts/model-scorer-version-1.")
+    expect(0, "register scorer/1 --base=tiny-llama adapter --verbose", "receipts/model-scorer-version-1.")
     expect(0, "register model/scorer/version/1 --base=tiny-llama --once adapter", "nothing was recorded")
     expect(USAGE, "register scorer/2 --base=tiny-llama", "DIR is missing")
     expect(USAGE, "register scorer/2 --model=assistant adapter", "unexpected argument")

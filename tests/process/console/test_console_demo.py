@@ -53,7 +53,7 @@ def verify(ledger, content):
 
 def history(ledger):
     status = ledger.tally("status", allowed=tuple(range(64)))
-    for fact in ("in quarantine", "drift breach", "may run only until", "model/credit-scorer/version/2"):
+    for fact in ("in quarantine", "drift breach", "may run only until", " credit-scorer/2 "):
         check(fact in status, f"the status lacks '{fact}':\n{status}")
     told = status + ledger.tally("pending", "--all", "--json")
     for number in range(1, 6):

@@ -152,7 +152,7 @@ def prepare_ledger() -> None:
 
 def gates_are(state: str) -> bool:
     """Tell whether the status gives the endpoint this state."""
-    lines = re.findall(r"^gate .*", run("bash", "-ec", GATES).out, re.MULTILINE)
+    lines = re.findall(r"^gate .*", run("env", "TALLY_VERBOSE=1", "bash", "-ec", GATES).out, re.MULTILINE)
     return any(re.findall("enforcing|fail-open|reporting|overdue", line)[:1] == [state] for line in lines)
 
 

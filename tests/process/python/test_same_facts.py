@@ -103,7 +103,7 @@ def outcome_of(result: Result) -> Outcome:
 
 
 def by_command(requests: Requests) -> Outcomes:
-    command = "tally", "register", "--key=" + KEY
+    command = "tally", "register", "--verbose", "--key=" + KEY
     return {name: outcome_of(run(*command, *flags(options), name)) for name, options in requests.items()}
 
 

@@ -73,7 +73,7 @@ COMMANDS = [
     Read("documents get", "--out={form}.document {hash}"),
     Read("documents check", "", "intact"),
     Read("export", "{form}.log", "{form}.log"),
-    Read("audit", "--from-log={form}.log", "demo/ n2"),
+    Read("audit", "--from-log={form}.log --verbose", "demo/ n2"),
     Read("prove", "--index={index} --out={form}.tlog-proof", "{index}"),
     Read("policy explain", "--index={denied}", "judged_by_approvers"),
     Read("policy export", "", "judged_by_approvers"),

@@ -238,7 +238,8 @@ static enum tally_err refuse_malformed(struct cli *cli, const char *text)
     char spelling[LIMIT_SUBJECT_SIZE + 1];
 
     if (spelling_of_path(text, spelling) && !text_same(spelling, text))
-        return cli_invalid(cli, "'%.200s' is not a subject; did you mean %s?", text, spelling);
+        return cli_invalid(cli, "'%.200s' is not a subject%s", text,
+                           spelling_remedy(spelling, (char[SPELLING_REMEDY_SIZE]){}));
     return cli_invalid(
         cli,
         "'%.200s' is not a subject; give a name, MODEL/VERSION, or a form such as base/NAME",
