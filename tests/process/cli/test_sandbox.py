@@ -96,6 +96,9 @@ def console(_home: Path) -> None:
     (digest,) = (path.name for path in stored if b"A model card for the sandbox." in path.read_bytes())
     for path, text in ("", "<html"), (f"v1/documents/{digest}", "A model card for the sandbox."):
         expect(run("curl", "--silent", "--noproxy", "*", facts["console"] + path), 0, text)
+    grant = "role", "grant", "carol", "--role=auditor", "--key=alice", "--with=bob.pub", "--json"
+    waiting = run(TALLY, *grant, *ledger, cwd=directory).json()
+    good(TALLY, "sign", waiting["event_hash"], "--key=bob", *ledger, cwd=directory)
     expect(stop(directory), 0, "stopped")
 
 

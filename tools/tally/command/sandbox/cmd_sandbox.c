@@ -295,7 +295,8 @@ static bool read_url(const struct sandbox *sandbox, char ret_url[SANDBOX_CONSOLE
 static enum tally_err start_server(struct sandbox *sandbox, char ret_url[SANDBOX_CONSOLE_SIZE])
 {
     const uint64_t deadline_ms = clock_monotonic_ms() + sandbox->timeout_ms;
-    char config[CONFIG_SIZE];
+    const unsigned port = free_port();
+    char config[CONFIG_SIZE], line[SANDBOX_LINE_SIZE];
 
     (void)snprintf(config, sizeof config,
                    "# The server of a sandbox, written by `tally sandbox start`.\n"
@@ -303,11 +304,14 @@ static enum tally_err start_server(struct sandbox *sandbox, char ret_url[SANDBOX
                    "trust: ledger.trust\n"
                    "state: " SANDBOX_NODE "/server\n"
                    "listen: 127.0.0.1:%u\n"
-                   "access: {anonymous: full}\n"
+                   "access: {anonymous: full, enrolled_keys: true}\n"
                    "documents: {folder: documents}\n",
-                   sandbox->url, free_port());
+                   sandbox->url, port);
+    (void)snprintf(line, sizeof line,
+                   "trust documents --trust=" SANDBOX_TRUST " http://localhost:%u/", port);
     enum tally_err err = sandbox_write(sandbox, SANDBOX_SERVER_CONFIG, text_bytes(config));
 
+    if (err == TALLY_OK) err = sandbox_node_run(sandbox, sandbox->tally, line);
     if (err == TALLY_OK) err = sandbox_start(sandbox, SANDBOX_SERVER);
     if (err != TALLY_OK) return err;
     while (err == TALLY_OK && !read_url(sandbox, ret_url)) {
@@ -402,7 +406,7 @@ static void print_quoted(FILE *out, const char *command, const char *word)
     (void)fputs("';\n", out);
 }
 
-static void print_shell(const struct sandbox *sandbox, FILE *out)
+static void print_shell(const struct sandbox *sandbox, const char *console, FILE *out)
 {
     char path[PATH_MAX];
 
@@ -413,7 +417,8 @@ static void print_shell(const struct sandbox *sandbox, FILE *out)
     print_quoted(out, "export TALLY_TRUST=", sandbox_path(sandbox, SANDBOX_TRUST, path));
     print_quoted(out, "export TALLY_CA=", path);
     print_quoted(out, "export TALLY_KEY=", sandbox_path(sandbox, "alice", path));
-    print_quoted(out, "export TALLY_DOCUMENTS=", sandbox_path(sandbox, "documents", path));
+    print_quoted(out, "export TALLY_DOCUMENTS=",
+                 console[0] != '\0' ? console : sandbox_path(sandbox, "documents", path));
     print_quoted(out, "export TALLY_RECEIPTS=", sandbox_path(sandbox, "receipts", path));
     print_quoted(out, "export TALLY_SANDBOX=", sandbox->directory);
     print_quoted(out, "cd ", sandbox->directory);
@@ -481,7 +486,7 @@ static enum tally_err print_result(const struct sandbox *sandbox, const char *co
     const enum tally_err err = json ? print_json(sandbox, console) : TALLY_OK;
 
     if (err != TALLY_OK) return err;
-    if (!json) print_shell(sandbox, cli->output->out);
+    if (!json) print_shell(sandbox, console, cli->output->out);
     if (fflush(cli->output->out) != 0 || ferror(cli->output->out) != 0)
         return cli_failf(cli, TALLY_E_IO, "cannot write to standard output");
     if (!json) print_description(sandbox, console);
@@ -517,10 +522,9 @@ static const struct cli_option start_options[] = {
         "the directory to create, which must not exist (default: a new one under $TMPDIR)"),
     OPTION_DURATION("timeout", "DURATION", 1, 3600,
                     "how long to wait for the node to become ready (default 30s)"),
-    OPTION_FLAG(
-        "serve",
-        "also start 'tally serve', and print the URL of its console; every user of this "
-        "machine can then read the sandbox's documents"),
+    OPTION_FLAG("serve", "also start 'tally serve', on which events wait for signatures, and "
+                         "print the URL of its console; every user of this "
+                         "machine can then read the sandbox's documents"),
     CLI_JSON,
 };
 static const struct cli_exit start_exits[] = {
