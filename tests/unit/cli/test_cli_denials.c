@@ -185,14 +185,14 @@ START_TEST(whoami_follows_keys_and_roles)
     cli_as("new", TALLY_E_UNKNOWN_KEY, "deprecate m/1 --cause=age");
     cli_must_say("the key in 'new' is not enrolled");
     ck_assert_int_eq(cli_run("whoami --cluster=u --key=author"), 0);
-    cli_must_print("This key signs as principal/author.\nrole       author\nkey ");
+    cli_must_print("This key signs as principal/author (unverified).\nrole       author\nkey ");
 
     cli_as("author", 0, "key rotate --principal=author --public-key=new.pub");
     cli_as("admin", 0, "role grant --principal=author --role=deployer --scope=model/m");
     cli_as("admin", 0, "role revoke --principal=author --role=author");
     ck_assert_int_eq(cli_run("key show --cluster=u --key=new.pub"), 0);
-    cli_must_print(
-        "This key signs as principal/author.\nrole       deployer for model/m\nkey ");
+    cli_must_print("This key signs as principal/author (unverified).\nrole       deployer for "
+                   "model/m\nkey ");
     ck_assert_int_eq(cli_run("whoami --cluster=u --key=author"), 0);
     cli_must_print("can no longer sign");
 

@@ -455,7 +455,8 @@ static enum tally_err print_result(struct joining *joining)
     if (advice != nullptr) cli_line(cli, nullptr, "%s", advice);
     if (is_enrolled && !cli->output->verbose) {
         cli_line(cli, nullptr,
-                 "Your key is enrolled. Compare the link's code with an administrator by "
+                 "Your key is enrolled (unverified). Compare the link's code with an "
+                 "administrator by "
                  "telephone: %s",
                  link_code(cli, &joining->link));
         return TALLY_OK;

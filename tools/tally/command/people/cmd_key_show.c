@@ -119,12 +119,14 @@ static void print_text(struct cli *cli, const struct shown_key *key)
 
     if (identity->ended_index != 0)
         cli_line(cli, NULL,
-                 "This key of %s can no longer sign: record %llu revoked or replaced it.",
+                 "This key of %s can no longer sign: record %llu revoked or replaced it "
+                 "(unverified).",
                  identity->owner, (unsigned long long)identity->ended_index);
     else if (is_root)
-        cli_line(cli, NULL, "This is a root key of the ledger. It signs with --as-root.");
+        cli_line(cli, NULL,
+                 "This is a root key of the ledger (unverified). It signs with --as-root.");
     else
-        cli_line(cli, NULL, "This key signs as %s%s.", identity->owner,
+        cli_line(cli, NULL, "This key signs as %s%s (unverified).", identity->owner,
                  identity->is_suspended ? ", who is suspended" : "");
     for (size_t i = 0; i < identity->roles_count; i++) print_role(cli, &identity->roles[i]);
     if (identity->roles_count == 0 && !is_root)

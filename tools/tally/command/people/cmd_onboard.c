@@ -209,10 +209,8 @@ static json_t *first_steps(struct onboarding *onboarding)
     json_t *steps = cli_keep(cli, allocated(json_array()));
 
     if (onboarding->plan.endpoint != nullptr) {
-        out_pushf(
-            steps,
-            "under the context that 'tally join --endpoint' has saved, %s records what it runs",
-            id);
+        out_pushf(steps,
+                  "under a context from 'tally join --endpoint', %s records what it runs", id);
         return steps;
     }
     if (origin.size > 0) {
@@ -236,7 +234,8 @@ static json_t *first_steps(struct onboarding *onboarding)
                   id, id);
     } else {
         out_pushf(steps,
-                  "'tally join' has saved the settings of %s, and the key gives read access if "
+                  "unless %s has joined, send the link from 'tally invite'; the key gives read "
+                  "access if "
                   "the server has access.enrolled_keys",
                   id);
     }

@@ -1,7 +1,9 @@
 #include "command/people/principal_plan.h"
 
 #include <jansson.h>
+#include <string.h>
 
+#include "auditor/status/registered_names.h"
 #include "base/count.h"
 #include "base/os/clock.h"
 #include "base/scoped.h"
@@ -137,6 +139,24 @@ static enum tally_err check_key(const struct principal_plan *plan, const struct 
                        plan->subject, (unsigned long long)known->ended_index, plan->key_phrase);
 }
 
+/* A scope may precede its subject, so only a name that resembles a registered one is suspect. */
+static void warn_of_mistyped_scopes(const struct principal_plan *plan, struct cluster cluster)
+{
+    const char *scopes = plan->endpoint == NULL ? cli_text(plan->cli, "scope") : NULL;
+    char scope[2 * LIMIT_SUBJECT_SIZE];
+
+    while (text_part(&scopes, scope, sizeof scope)) {
+        struct likeness likeness = {.typed = text_last_segment(scope)};
+
+        if (registered_names_offer(cluster, event_subject_kind(scope, NULL), &likeness) ==
+                TALLY_OK &&
+            !likeness.exists && likeness.nearest[0] != '\0')
+            cli_note(plan->cli,
+                     "warning: the scope %s is not registered; did you mean %.*s/%s?", scope,
+                     (int)strcspn(scope, "/"), scope, likeness.nearest);
+    }
+}
+
 enum tally_err principal_plan_read(struct principal_plan *plan)
 {
     const struct cluster cluster = cluster_of(plan->batch.submit.client);
@@ -151,6 +171,7 @@ enum tally_err principal_plan_read(struct principal_plan *plan)
     if (err == TALLY_OK) err = identity_read(cluster, &id, cli->region, &known, &diag);
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     plan->is_enrolled = known.owner != NULL;
+    warn_of_mistyped_scopes(plan, cluster);
     TRY(check_principal(plan));
     return check_key(plan, &known);
 }
