@@ -517,6 +517,11 @@ static int take_argument(struct cli *cli, const char *word, const char *next, bo
                      word, subject->name, subject->argument, LIMIT_NAME_SIZE,
                      cli_subject_remedy(cli->command, word, (char[SPELLING_REMEDY_SIZE]){0}));
     case CLI_SUBJECT_PATH:
+        if (cli_has(cli, "file") && text_same(subject->name, "policy"))
+            return usage(cli,
+                         "unexpected argument '%s', which is a file; run 'tally %s --file=%s', "
+                         "or give a name as --%s=%s",
+                         word, cli->command->name, word, subject->name, subject->argument);
         return usage(cli,
                      "unexpected argument '%s', which can be a name or %s; give the name as "
                      "--%s=%s",

@@ -8,10 +8,13 @@
 #include "auditor/status/denial_account.h"
 #include "auditor/status/staff.h"
 #include "base/count.h"
+#include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/read/delegations.h"
 #include "crypto/hash.h"
 #include "formats/event/fact_kinds.h"
+#include "formats/event/roles.h"
+#include "governance/policy/policy_gate.h"
 #include "governance/policy/policy_text.h"
 #include "governance/policy/policy_words.h"
 #include "governance/rule_table/rules.h"
@@ -215,10 +218,63 @@ static json_t *unknown_authors(struct cluster cluster, const struct event *event
     return list;
 }
 
+/* Returns a role with which this person may revoke versions of every model, or NULL. */
+static const char *revoking_role(const struct staff_principal *person,
+                                 const struct history_policy *now)
+{
+    const uint64_t asked =
+        now->is_any ? policy_gate_roles(&now->policy, policy_event_of(EVENT_VERSION_REVOKED))
+                    : 0;
+
+    if (person->suspended || person->kind != POLICY_ACTOR_HUMAN) return NULL;
+    MAP_EACH (&person->roles, role) {
+        const struct identity_role *grant = &role->grant;
+
+        if (role->revoked || text_or_null(grant->scope) != NULL ||
+            (grant->expires_ms != 0 && grant->expires_ms <= clock_wall_ms()))
+            continue;
+        if (now->is_any
+                ? asked == 0 || (policy_role_bit(&now->policy, grant->name) & asked) != 0
+                : role_may(role_named(grant->name, strlen(grant->name)), EVENT_VERSION_REVOKED))
+            return grant->name;
+    }
+    return NULL;
+}
+
+/* Returns NULL if the node does not tell, or if nobody qualifies. */
+static json_t *possible_revokers(struct cluster cluster)
+{
+    enum { NAMED_MAX = 8 };
+    struct region *region = region_open();
+    struct history_policy now;
+    struct staff staff;
+    const char *names = "";
+    size_t count = 0;
+
+    if (history_policy_now(cluster, region_arena(region), &now, NULL) == TALLY_OK &&
+        staff_read(cluster, region, &staff, NULL) == TALLY_OK)
+        MAP_EACH (&staff.principals, person) {
+            const char *role = revoking_role(person, &now);
+
+            if (role != NULL && count++ < NAMED_MAX)
+                names = region_printf(region, "%s%s%s (%s)", names, count == 1 ? "" : ", ",
+                                      map_key(person), role);
+        }
+    json_t *list = count == 0
+                       ? NULL
+                       : json_pack("[o]", json_sprintf("the people who qualify are %s%s", names,
+                                                       count > NAMED_MAX ? " and others" : ""));
+
+    region_close(region);
+    return list;
+}
+
 struct json_t *denial_rule_details(struct cluster cluster, const struct event *event,
                                    uint16_t id)
 {
     if (id == RULE_AUTHOR_UNKNOWN) return unknown_authors(cluster, event);
+    if (id == RULE_CORRECTION_BY_TWO || id == RULE_SET_ASIDE_BY_TWO)
+        return possible_revokers(cluster);
     if (id != RULE_RESPONSIBILITY) return NULL;
     return delegations_why_not(cluster, event);
 }

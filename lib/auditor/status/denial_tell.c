@@ -250,7 +250,8 @@ static bool is_told_otherwise(const struct denial_account *account, uint16_t id)
 {
     if (policy_rule_of(&account->policy, id) != NULL) return true;
     if (account->is_overtaken && denial_fails_latecomer(NULL, id)) return true;
-    if (id == RULE_POLICY_LOCK_OUT) return denial_fails(account, RULE_POLICY_ADMINS);
+    if (id == RULE_POLICY_LOCK_OUT)
+        return denial_fails(account, RULE_POLICY_ADMINS) || denial_needs_several(account);
     if (is_policy_moot(account)) return id >= RULES_OF_POLICY || id == RULE_VOTE_VOID;
     return (id == RULE_QUORUM || id == RULE_TWO_PERSONS) && denial_needs_several(account);
 }

@@ -284,6 +284,24 @@ void policy_outlook_json(const struct policy_outlook *outlook, json_t *object)
 
 /* ---- a policy that is about to be published ---- */
 
+static bool lacks_people(const struct policy_finding *finding)
+{
+    return finding->type == POLICY_FINDING_GATE_ROLE ||
+           finding->type == POLICY_FINDING_GATE_APPROVALS ||
+           finding->type == POLICY_FINDING_GATE_EVIDENCE;
+}
+
+/* Is the finding one of several that say that its rule lacks people? */
+static bool is_one_of_several(const struct policy_findings *findings,
+                              const struct policy_finding *finding)
+{
+    for (const struct policy_finding *at = findings->items;
+         at < findings->items + findings->count; at++)
+        if (at != finding && at->rule == finding->rule && lacks_people(at))
+            return lacks_people(finding) && finding->rule != POLICY_NO_RULE;
+    return false;
+}
+
 /* Roles with a scope count everywhere, so no requirement is wrongly called impossible. */
 static void check_policy(struct cluster cluster, bool ask, const struct policy *policy,
                          struct region *region, json_t *warnings)
@@ -303,9 +321,16 @@ static void check_policy(struct cluster cluster, bool ask, const struct policy *
         const struct policy_finding *finding = &findings->items[i];
 
         /* The ledger itself denies a lock-out. */
-        if (!policy_finding_is_note(finding->type) && finding->type != POLICY_FINDING_LOCK_OUT)
-            out_push(warnings,
-                     json_string(policy_finding_text(policy, persons, finding, text)));
+        if (policy_finding_is_note(finding->type) || finding->type == POLICY_FINDING_LOCK_OUT)
+            continue;
+        json_auto_t *warning =
+            is_one_of_several(findings, finding)
+                ? json_sprintf("nobody can satisfy rule '%s', because too few people have the "
+                               "roles that it requires",
+                               policy->rules[finding->rule].name)
+                : json_string(policy_finding_text(policy, persons, finding, text));
+
+        if (!out_has(warnings, warning)) out_push(warnings, json_incref(warning));
     }
     for (uint32_t i = 0; i < policy->rules_count; i++) {
         json_t *idle = policy_idle_warnings(&policy->rules[i]);

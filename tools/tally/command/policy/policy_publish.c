@@ -7,6 +7,7 @@
 #include "auditor/explain/policy_load.h"
 #include "base/scoped.h"
 #include "base/text/leak.h"
+#include "client/read/history.h"
 #include "client/workflow/screen.h"
 #include "client/workflow/workflow_documents.h"
 
@@ -78,6 +79,10 @@ enum tally_err policy_publish_prepare(struct cli *cli, struct workflow_run *run)
     struct event event;
 
     TRY(attach_source(cli, run));
+    /* A leftover file may hold another policy, which its last signer has recorded. */
+    if (run->earlier != NULL && history_event(run->cluster, &run->before->hash, run->arena,
+                                              &(struct history_event){}, NULL) == TALLY_OK)
+        return TALLY_OK;
     /* The submission reports an event that cannot be encoded. */
     if (cli->output->json || workflow_encode(run, 1, NULL, &encoded, NULL) != TALLY_OK ||
         event_decode(encoded, run->arena, &event, NULL) != TALLY_OK)
