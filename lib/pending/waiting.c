@@ -215,11 +215,12 @@ enum tally_err waiting_comment(const json_t *item, const struct event *event,
     enum tally_err err = decode(comment, "content", arena, &content, diag);
 
     if (err == TALLY_OK) err = event_documents(event, arena, &named);
-    if (err == TALLY_OK && out_hash_in(comment, "salt", &salt))
-        err = document_of(content, salt.bytes, ret_comment, diag);
+    if (err == TALLY_OK)
+        err = document_of(content, out_hash_in(comment, "salt", &salt) ? salt.bytes : NULL,
+                          ret_comment, diag);
     if (err != TALLY_OK) return err;
     for (uint32_t i = 0; i < named.count && ret_comment->data != NULL; i++)
-        if (named.items[i].id.salted &&
+        if (named.items[i].id.salted == ret_comment->id.salted &&
             hash_equal(&named.items[i].id.hash, &ret_comment->id.hash))
             return TALLY_OK;
     document_free(ret_comment);
@@ -247,8 +248,9 @@ static json_t *request_body(const struct batch_file *file, const struct document
         return body;
     return out_extended(
         body,
-        json_pack("{s:{s:o, s:s}}", "comment", "salt",
-                  out_json_hex(comment->salt, sizeof comment->salt), "content",
+        json_pack("{s:{s:o*, s:s}}", "comment", "salt",
+                  comment->id.salted ? out_json_hex(comment->salt, sizeof comment->salt) : NULL,
+                  "content",
                   base64_of(bytes_of(comment->data, (size_t)comment->size), file->region)));
 }
 

@@ -1,11 +1,12 @@
 #include "auditor/explain/policy_change.h"
 
 #include <jansson.h>
-#include <string.h>
 
 #include "auditor/explain/policy_current.h"
 #include "auditor/explain/policy_lines.h"
 #include "base/text/text.h"
+#include "client/read/catalog.h"
+#include "crypto/hash.h"
 #include "formats/event/fact_kinds.h"
 #include "output/out.h"
 
@@ -45,14 +46,20 @@ static void say_difference(json_t *lines, const struct policy_current *current,
     (void)json_array_extend(lines, rest);
 }
 
-/* Returns "scorer/3" for model/scorer/version/3. */
-static const char *short_name(const char *version, struct region *region)
+/* The ledger allows only an event that follows its newest version, so the signed bytes show
+ * whether that is another one than the version in force. `old` is NULL if that is unknown. */
+static void say_predecessor(json_t *lines, const struct event *event,
+                            const struct history_policy *old, struct region *region)
 {
-    const char *model = strchr(version, '/');
+    const struct tally_hash *digest = &event->policy_published.previous_digest;
+    const uint64_t version = event->policy_published.version;
 
-    if (model == NULL) return version;
-    return region_printf(region, "%.*s%s", (int)strcspn(model + 1, "/"), model + 1,
-                         strrchr(version, '/'));
+    if (old != NULL && version > old->version + 1)
+        SAY(lines, region, "It cancels version %llu, which is published but not in force.",
+            (unsigned long long)version - 1);
+    else if (!hash_is_zero(digest) && (old == NULL || !hash_equal(digest, &old->digest)))
+        SAY(lines, region, "It replaces the policy with the digest %s.",
+            OUT_HEX(digest->bytes));
 }
 
 /* The node judges each request without and with the event, by the rules that decide. */
@@ -75,14 +82,15 @@ static void say_requests(json_t *lines, struct cluster cluster, const struct eve
 
         is_partial |= facts->stops && facts->subject[0] == '\0';
         if (!facts->stops || !text_same(facts->kind, REMARK_REQUEST_CHANGE)) continue;
-        ended = region_printf(region, "%s%s%s for %s", count == 0 ? "" : ended,
-                              count == 0 ? "" : ", ", short_name(facts->subject, region),
+        ended = region_printf(region, "%s%s%.*s%s for %s", count == 0 ? "" : ended,
+                              count == 0 ? "" : ", ", CATALOG_SHORT(facts->subject),
                               facts->environment);
         count++;
     }
     cluster.calls->free_result(result);
     if (count > 0)
-        SAY(lines, region, "When it takes effect, it ends the open request%s of %s.",
+        SAY(lines, region,
+            "When it takes effect, it ends the open request%s of %s (unverified).",
             count == 1 ? "" : "s", ended);
     if (is_partial) policy_lines_add(lines, "It may end open requests that are not listed.");
 }
@@ -96,8 +104,10 @@ json_t *policy_change_lines(const struct policy_change_query *query, const struc
     struct policy_current current;
     struct policy policy;
 
+    if (query->why_unconnected != NULL) tally_diag_set(&why, "%s", query->why_unconnected);
     if (policy_decode(encoded, region_arena(region), &policy, &why) != TALLY_OK) {
         say_raw(lines, encoded, why.text, region);
+        say_predecessor(lines, event, NULL, region);
     } else if (query->cluster.client == NULL ||
                policy_current_read(query->cluster, query->trust_file, region, &current, &why) !=
                    TALLY_OK) {
@@ -107,8 +117,10 @@ json_t *policy_change_lines(const struct policy_change_query *query, const struc
             "The difference from the policy in force is unknown (%s). The whole policy is:",
             why.text);
         (void)json_array_extend(lines, whole);
+        say_predecessor(lines, event, NULL, region);
     } else {
         say_difference(lines, &current, &policy, query->knows_file, region);
+        say_predecessor(lines, event, &current.in_force, region);
         if (query->with_requests) say_requests(lines, query->cluster, event, region);
     }
     region_close(region);

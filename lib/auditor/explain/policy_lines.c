@@ -225,15 +225,35 @@ static void say_clause(struct page *page, const char *name, const char *verb,
             : clause_text(page, side->policy, side->clause, side->described));
 }
 
+/* Does another clause of the rule ask for the same kind of evidence and the same suite? */
+static bool has_twin(const struct side *side)
+{
+    const struct policy_rule *rule = rule_of(side->policy, side->rule);
+    const struct policy_evidence_need *need = &side->clause->evidence;
+
+    for (const struct policy_clause *at = rule->clauses;
+         at < rule->clauses + rule->clauses_count; at++)
+        if (at != side->clause && at->type == POLICY_CLAUSE_EVIDENCE &&
+            at->evidence.kind == need->kind && text_same(at->evidence.suite, need->suite))
+            return true;
+    return false;
+}
+
 /* An item alone does not identify its clause if the rule has several. */
 static const char *place_of(struct page *page, const struct side *side)
 {
     const struct policy_clause *clause = side->clause;
 
     if (json_array_size(json_object_get(side->rule, "clauses")) == 1) return "";
-    if (clause->type == POLICY_CLAUSE_EVIDENCE && clause->evidence.suite[0] != '\0')
-        return region_printf(page->region, " (suite %s)", clause->evidence.suite);
-    return region_printf(page->region, " (clause %zu)", side->count);
+    if (clause->type != POLICY_CLAUSE_EVIDENCE)
+        return region_printf(page->region, " (clause %zu)", side->count);
+    const char *suite = clause->evidence.suite;
+
+    return region_printf(
+        page->region, " (%s evidence%s%s%s)",
+        policy_word_text(POLICY_WORD_EVIDENCE, clause->evidence.kind),
+        suite[0] == '\0' ? "" : ", suite ", suite,
+        has_twin(side) ? region_printf(page->region, ", clause %zu", side->count) : "");
 }
 
 /* Says how the items of two clauses differ, which are equal in all else. */

@@ -165,6 +165,20 @@ bool workflow_may_commit(const struct workflow_run *run, const char *kind)
 #define SALT_LABEL "\nsalt "
 enum { LINE_SALT_BYTES = 16, SALT_LINE_SIZE = sizeof SALT_LABEL + 2 * LINE_SALT_BYTES };
 
+struct bytes workflow_text_of(const struct document *document)
+{
+    const struct bytes whole =
+        bytes_of(document->data, document->data == NULL ? 0 : (size_t)document->size);
+
+    if (document->id.salted || whole.size <= SALT_LINE_SIZE) return whole;
+    const char *line = (const char *)whole.data + whole.size - SALT_LINE_SIZE;
+    const bool has_salt =
+        text_begins(line, SALT_LABEL) && line[SALT_LINE_SIZE - 1] == '\n' &&
+        strspn(line + strlen(SALT_LABEL), "0123456789abcdef") == 2 * LINE_SALT_BYTES;
+
+    return has_salt ? bytes_of(whole.data, whole.size - SALT_LINE_SIZE) : whole;
+}
+
 static bool has_content(const struct document *document, struct bytes content)
 {
     const size_t size = content.size + (document->id.salted ? 0 : SALT_LINE_SIZE);

@@ -55,6 +55,8 @@ TALLY_NODISCARD enum tally_err workflow_commit(struct workflow_run *run, const c
  * follows the text, so that nobody can confirm a guess of it. */
 TALLY_NODISCARD enum tally_err workflow_stage_text(struct workflow_run *run, const char *field,
                                                    struct bytes content);
+/* Returns the content of any document, without such a line. */
+struct bytes workflow_text_of(const struct document *document);
 /* Like workflow_commit(), for a document made from the files of run->manifest. Its salt is
  * derived from their `list`, run->subject and run->now_ms (docs/spec/formats.md, "Derived
  * salts"). With `optional`, the private store keeps it if the shared one cannot take it. */

@@ -39,7 +39,7 @@ def sh(person: str, line: str, status: int = 0, says: str = "") -> Result:
 
 
 def suggested(result: Result) -> list[str]:
-    return re.findall(r"\b[Nn]ext:? +(tally .*)", result.text)
+    return re.findall(r"\b[Nn]ext:? +(?:.* runs?: )?(tally .*)", result.text)
 
 
 def records() -> str:

@@ -36,7 +36,7 @@ def sh(person: str, line: str, status: int = 0, says: str = "") -> Result:
 
 
 def suggested(result: Result) -> str:
-    (command,) = re.findall(r"\b[Nn]ext: (tally .*)", result.text)
+    (command,) = re.findall(r"\b[Nn]ext: (?:.* runs?: )?(tally .*)", result.text)
     return str(command)
 
 

@@ -20,7 +20,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from runner.http_api import sandbox
 from support import Result, at_terminal, check, good, run
 
-INVALID, NOT_FOUND, SIGNERS = 1, 7, 25
+INVALID, NOT_FOUND, DENIED, SIGNERS, USAGE = 1, 7, 16, 25, 64
 HOST = "127." + ".".join(str(1 + secrets.randbelow(250)) for _ in range(3))
 
 
@@ -73,7 +73,7 @@ def a_newcomer_takes_a_few_lines() -> None:
     )
     check(len(first.text.splitlines()) == 3 and code in first.out, first.text)
     (digest,) = re.findall(
-        r"^Next: tally sign ([0-9a-f]{64})$", first.out, re.MULTILINE
+        r"^Next: bob runs: tally sign ([0-9a-f]{64})$", first.out, re.MULTILINE
     )
     both_say(
         digest,
@@ -96,7 +96,14 @@ def a_gates_delegation_is_listed() -> None:
         digest,
         "alice adds the service gate.",
         "alice grants gate a delegation",
+        "only within a delegation",
         "types: deployment.observed",
+    )
+    good("tally", "keygen", "--name=ci", "--out=ci")
+    tally(
+        "alice",
+        "principal onboard ci --public-key=ci.pub --scope=model/scorrer --roles=author --with=bob --dry-run",
+        says="did you mean model/scorer?",
     )
     tally("bob", f"sign {digest[:6]} --decline", says="declined")
 
@@ -105,6 +112,12 @@ def a_reason_is_shown() -> None:
     Path("orders.csv").write_text("order,refund\n", encoding="utf-8")
     tally("alice", "role grant alice --role=approver --with=bob")
     tally("alice", "dataset register --dataset=complaints orders.csv")
+    tally(
+        "erin",
+        "retract dataset/complaints --comment=Wrong.",
+        DENIED,
+        "bob (approver)",
+    )
     retract = "retract --subject=dataset/complaints --file=reason --out="
     for number, (reason, *texts) in enumerate(
         [
@@ -112,6 +125,7 @@ def a_reason_is_shown() -> None:
                 b"These are orders.\n",
                 '"These are orders."',
                 "alice retracts the registration of dataset/complaints.",
+                "in which alice registered the data set complaints",
             ),
             (
                 b"First\n  digest: \x1b[2J\n" + b"more\n" * 50,
@@ -169,7 +183,11 @@ def a_long_comment_can_be_read_in_full() -> None:
         f"sign {release} --dry-run",
         says="a stop also waits for a signature: revoking assistant/1",
     )
-    for each in (digest, release):
+    sentence = begin("release assistant/1 --comment=Harmless. --out=s", "bob", "carol")
+    both_say(sentence, '  reason: "Harmless."\n', person="carol")
+    shown = tally("carol", f"sign {sentence} --dry-run --json").json()
+    check(shown["comment"] == "Harmless.", "the reason is not sent with the request")
+    for each in (digest, release, sentence):
         tally("bob", f"sign {each} --withdraw")
 
 
@@ -198,6 +216,10 @@ def a_policy_shows_its_difference() -> None:
         return begin("policy publish sandbox --file=next.yaml")
 
     tally("bob", "sign " + publish("0.92"))
+    tally("alice", "policy publish next.yaml", USAGE, "publish --file=next.yaml'")
+    alone = tally("alice", "policy publish --file=policy.yaml", DENIED, "2 signatures")
+    check("could not publish" not in alone.text, alone.text)
+    check(alone.text.count("nobody can satisfy") <= 1, alone.text)
     tally("alice", "register scorer/9 --base=tiny-llama adapter")
     tally("alice", "request scorer/9 --environment=production")
     digest = publish("0.52")
@@ -205,7 +227,7 @@ def a_policy_shows_its_difference() -> None:
         "ends the open request of scorer/9" in tally("bob", "pending").out,
         "the request is not named",
     )
-    page = both_say(digest, "alice publishes the policy sandbox", "0.92 -> 0.52")
+    page = both_say(digest, "publishes the policy sandbox", "in force:", "0.92 -> 0.52")
     check(len(page.partition("dry run")[0].splitlines()) <= 6, page)
     notes = tally("bob", f"sign {digest}").err.splitlines()
     check(

@@ -50,7 +50,7 @@ def state() -> tuple[str, list[Path]]:
 
 
 def run_next(result: Result, key: str) -> Result:
-    line = re.findall(r"[Nn]ext: (.*)", result.text)[0]
+    line = re.findall(r"[Nn]ext: (?:.* runs?: )?(.*)", result.text)[0]
     return good(*shlex.split(line.replace("--key=FILE", "")), "--key=" + key)
 
 

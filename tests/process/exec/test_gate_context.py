@@ -97,8 +97,8 @@ def world_of(policy: str, roles: str) -> Iterator[World]:
 
 
 def sign(waiting: Result) -> None:
-    check("Next: tally sign" in waiting.text, waiting.text)
-    signed = tally("bob", waiting.text.partition("Next: tally ")[2].splitlines()[0])
+    check("Next: bob runs: tally sign" in waiting.text, waiting.text)
+    signed = tally("bob", waiting.text.partition(" runs: tally ")[2].splitlines()[0])
     check("deployment.observed" in signed.text, "the signer does not see the delegation")
 
 
@@ -237,7 +237,7 @@ def a_failure_stops_no_model(world: World) -> None:
         running.says("warning: cannot record the start")
         waiting = tally("alice", f"{command} --environment=production", WAITING)
         check("is not registered" not in waiting.text, waiting.text)
-        tally("bob", waiting.text.partition("Next: tally ")[2].splitlines()[0])
+        tally("bob", waiting.text.partition(" runs: tally ")[2].splitlines()[0])
         tally("alice", f"{command} --environment=production")
         expect("one")
     world.join("gate")

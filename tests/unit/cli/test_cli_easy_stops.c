@@ -90,7 +90,7 @@ START_TEST(a_time_after_an_earlier_attempt_is_not_in_the_future)
     while (clock_wall_ms() <= attempted_ms) continue;
     cli_run("%s%s", declare, OUT_TIME_MS(attempted_ms + 1));
     ck_assert_msg(strstr(cli_run_err, "future") == NULL, "%s", cli_run_err);
-    cli_must_print("Next: tally sign");
+    cli_must_print(" runs: tally sign");
     cli_people_close();
 }
 END_TEST

@@ -31,6 +31,7 @@
     "  - {id: 1200, require: accurate, events: [stage.transitioned], clauses: [{evidence: "    \
     "{kind: quality, metrics: [{name: acc, at_least: " limit "}]}}]}\n"
 #define LOWERED "Rule accurate: acc at least 0.92 -> 0.52\n"
+#define CANCELS "It cancels version 3, which is published but not in force.\n"
 
 static struct ledger_run *const run = &ledger_cluster.run;
 static const struct cluster_calls *honest;
@@ -159,10 +160,11 @@ START_TEST(only_a_different_policy_ends_requests)
     team_do("ann", REQUEST "m/1");
     ck_assert_str_eq(lines_for(OWN("0.52"), online("trust")),
                      "Compared with version 2, which is in force:\n" LOWERED
-                     "When it takes effect, it ends the open request of m/1 for production.\n");
+                     "When it takes effect, it ends the open request of m/1 for production "
+                     "(unverified).\n");
     publish(OWN("0.52"), "--delay=1d");
     ck_assert_str_eq(lines_for(OWN("0.92"), online("trust")),
-                     "The policy equals version 2, which is in force.\n");
+                     "The policy equals version 2, which is in force.\n" CANCELS);
 }
 END_TEST
 
@@ -172,7 +174,7 @@ START_TEST(a_node_cannot_pass_off_a_pending_policy)
     publish(OWN("0.52"), "--delay=1d");
     node.status = false_status;
     ck_assert_str_eq(lines_for(OWN("0.52"), online("trust")),
-                     "Compared with version 2, which is in force:\n" LOWERED);
+                     "Compared with version 2, which is in force:\n" LOWERED CANCELS);
     must_have(lines_for(OWN("0.52"), online(NULL)), "(unverified: ");
     node.answer = honest->answer; /* it sends no proof */
     must_have(lines_for(OWN("0.52"), online("trust")), "(unverified: ");
@@ -191,6 +193,38 @@ START_TEST(without_the_ledger_the_whole_policy_is_shown)
         must_have(lines, "Rule all (1100): permit, for every event\n");
         must_have(lines, "acc at least 0.52\n");
     }
+}
+END_TEST
+
+START_TEST(another_ledger_contributes_nothing)
+{
+    publish(OWN("0.92"), "");
+    cli_run_write_text("next.yaml", OWN("0.52"));
+    propose("next");
+    run->fixture.ledger_id.bytes[0] ^= 1;
+    ck_assert_int_eq(cli_run("sign next.pending --key=everyone --cluster=u"), 0);
+    run->fixture.ledger_id.bytes[0] ^= 1;
+    cli_must_print("is unknown (the event is for another ledger");
+    cli_must_print("acc at least 0.52\n");
+    ck_assert_ptr_null(strstr(cli_run_out, "0.92"));
+}
+END_TEST
+
+START_TEST(a_limit_names_its_clause)
+{
+#define CLAUSE(kind, limit)                                                                    \
+    "{evidence: {kind: " kind ", suite: s, metrics: [{name: acc, at_least: " limit "}]}}"
+#define THREE(a, b, c)                                                                         \
+    "name: own\nroles: [approver]\nrules:\n  - {id: 1100, permit: all}\n"                      \
+    "  - {id: 1200, require: r, events: [stage.transitioned], clauses: [" a "," b "," c "]}\n"
+    publish(THREE(CLAUSE("quality", "0.9"), CLAUSE("safety", "0.9"), CLAUSE("safety", "0.8")),
+            "");
+    const char *lines = lines_for(
+        THREE(CLAUSE("quality", "0.5"), CLAUSE("safety", "0.5"), CLAUSE("safety", "0.8")),
+        online("trust"));
+
+    must_have(lines, "0.9 -> 0.5 (quality evidence, suite s)\n");
+    must_have(lines, "0.9 -> 0.5 (safety evidence, suite s, clause 2)\n");
 }
 END_TEST
 
@@ -322,6 +356,8 @@ static Suite *make_suite(void)
     tcase_add_test(all, only_a_different_policy_ends_requests);
     tcase_add_test(all, a_node_cannot_pass_off_a_pending_policy);
     tcase_add_test(all, without_the_ledger_the_whole_policy_is_shown);
+    tcase_add_test(all, another_ledger_contributes_nothing);
+    tcase_add_test(all, a_limit_names_its_clause);
     tcase_add_test(all, the_export_keeps_the_comments);
     tcase_add_test(all, the_export_ignores_a_file_with_other_rules);
     tcase_add_test(all, a_retry_is_the_same_event);

@@ -154,7 +154,8 @@ export async function signatureRequests(principal, failures) {
   const entries = items.map((/** @type {Json} */ item) => {
     const { event_hash: hash, pending, comment, signed_by: signed, waiting_for: waiting, expires } = item;
     const file = fromBase64(pending) ?? new Uint8Array();
-    const attached = comment && { salt: unhex(comment.salt, 32), content: fromBase64(comment.content) };
+    // A comment without a salt is the event's report, which the page reads from the store.
+    const attached = comment?.salt && { salt: unhex(comment.salt, 32), content: fromBase64(comment.content) };
     const events = unverifiedEvents(schemaNow(), file);
     return { hash, file, event: events[0], events, comment: attached, signed, waiting, expires };
   });

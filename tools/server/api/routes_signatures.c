@@ -187,7 +187,8 @@ static enum tally_err post_drop(struct call *call)
 
 /* ---- a new entry ---------------------------------------------------------------------- */
 
-/* Decodes the document in a member of the body. Only a comment has a salt. */
+/* Decodes the document in a member of the body. Only a comment can have a salt; one that
+ * replaces a report has none. */
 static enum tally_err take_document(struct call *call, const struct event *event,
                                     const char *member, struct document *ret_document)
 {
@@ -199,7 +200,7 @@ static enum tally_err take_document(struct call *call, const struct event *event
     const enum tally_err err =
         write_request_document(call, json_object_get(call->body, member), ret_document);
 
-    if (err != TALLY_OK || (ret_document->id.salted == (strcmp(member, "comment") == 0) &&
+    if (err != TALLY_OK || ((!ret_document->id.salted || strcmp(member, "comment") == 0) &&
                             writer_commits_to(event, ret_document)))
         return err;
     return call_fail(call, TALLY_E_INVALID,

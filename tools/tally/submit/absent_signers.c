@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <jansson.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "auditor/status/identity.h"
 #include "base/os/setting.h"
@@ -20,6 +21,13 @@
 
 /* A stop that waits has stopped nothing, so its actor must soon get to the other ways. */
 enum { STOP_TIMEOUT_MS = 2000 };
+
+uint32_t absent_signers_timeout_ms(const struct event *event, uint32_t timeout_ms)
+{
+    const bool is_long = timeout_ms == 0 || timeout_ms > STOP_TIMEOUT_MS;
+
+    return is_long && event_is_stop(event) ? STOP_TIMEOUT_MS : timeout_ms;
+}
 
 /* The actor's key authenticates the request. A root key cannot, so it is not offered. */
 static enum tally_err send_as_actor(struct submit *submit, struct batch_file *file,
@@ -41,8 +49,7 @@ static enum tally_err send_as_actor(struct submit *submit, struct batch_file *fi
     } else if (submit->has_key) {
         credentials->signer = &submit->key.signer;
     }
-    if (event_is_stop(&file->events[0]) && (timeout_ms == 0 || timeout_ms > STOP_TIMEOUT_MS))
-        credentials->timeout_ms = STOP_TIMEOUT_MS;
+    credentials->timeout_ms = absent_signers_timeout_ms(&file->events[0], timeout_ms);
     const enum tally_err err = waiting_send(&source, file, &submit->comment, diag);
 
     credentials->timeout_ms = timeout_ms;
@@ -191,14 +198,18 @@ void absent_signers_tell(struct submit *submit, const struct batch_file *file, c
 
     submit->sign_command = arena_strdup(submit->arena, command);
     tell_details(submit, file, by_hash);
+    const char *step =
+        region_printf(region, "%s %s: %s", people != NULL ? people : "each signer",
+                      people != NULL && strchr(people, ' ') != NULL ? "run" : "runs", command);
+
     if (!prints_result(submit)) {
-        output_note(output, "next: %s", command);
+        output_note(output, "next: %s", step);
         return;
     }
     for (uint32_t i = 0; i < file->count; i++) key_codes_tell(output, &file->events[i], NULL);
     if (submit->effects != NULL) submit_print_details(submit);
     if (people == NULL || output->verbose) submit_print_missing(output, &file->signing);
-    out_next(output, "%s", command);
+    out_next(output, "%s", step);
     (void)fflush(output->out);
 }
 

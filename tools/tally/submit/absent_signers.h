@@ -9,6 +9,8 @@
 #include "pending/batch_file.h"
 #include "submit/submit.h"
 
+/* Shortens a time limit for the server, or its default 0, if the event is a stop. */
+uint32_t absent_signers_timeout_ms(const struct event *event, uint32_t timeout_ms);
 /* Sends the file and submit->comment to the server, and sets submit->on_server. The file gains
  * the signatures that the server has, and may then be complete. A failure is only noted. */
 void absent_signers_offer(struct submit *submit, struct batch_file *file);

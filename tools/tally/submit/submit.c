@@ -555,7 +555,8 @@ static void keep_comment(struct submit *submit)
     for (const struct workflow_staged *at = submit->run->staged; at != NULL; at = at->next) {
         const struct document *document = &at->document;
 
-        if (!text_same(at->name, "comment") || !document->id.salted || document->data == NULL)
+        if (!text_same(at->name, "comment") || at->need != NEED_ONLY_COPY ||
+            document->data == NULL)
             continue;
         submit->comment = *document;
         submit->comment.data = arena_alloc(submit->arena, (size_t)document->size + 1);

@@ -32,6 +32,12 @@ json_t *event_details_json(const struct replay_item *item)
     return details;
 }
 
+json_t *event_details_of(const struct event *event)
+{
+    return allocated(event_details_json(
+        &(struct replay_item){.record.event.event = event->bytes, .event = *event}));
+}
+
 static const char *scalar_text(const json_t *value, struct region *region)
 {
     if (json_is_string(value)) return region_strdup(region, json_string_value(value));

@@ -21,6 +21,8 @@ struct event_details {
 
 /* Return the details as a new JSON object; NULL without memory. */
 struct json_t *event_details_json(const struct replay_item *item);
+/* The same for an event that has no record. It cannot fail. */
+struct json_t *event_details_of(const struct event *event);
 /* List the scalar values of that object, in its order. */
 struct event_details event_details_list(const struct replay_item *item, struct region *region);
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "auditor/report/rows/event_details.h"
+#include "auditor/review/concerns.h"
 #include "auditor/status/denial.h"
 #include "auditor/status/effects.h"
 #include "base/fail.h"
@@ -19,6 +20,7 @@
 #include "command/options.h"
 #include "command/people/admin_batch.h"
 #include "command/shell_word.h"
+#include "crypto/hash.h"
 #include "pending/pending.h"
 #include "pending/waiting.h"
 #include "submit/absent_signers.h"
@@ -45,20 +47,24 @@ struct reading {
 
 /* ---- the dry run ---- */
 
-/* The signer of a file may be offline, and should not wait for several timeouts. */
-static enum tally_err probe(struct cli *cli, struct tally_client *client,
-                            struct tally_diag *diag)
+/* The signer of a file may be offline, and should not wait for several timeouts. The settings
+ * may also name another ledger, whose policy and people say nothing about the events. */
+static enum tally_err probe(struct reading *reading, struct tally_client *client)
 {
     const struct cluster cluster = cluster_of(client);
-    struct client_terms terms = cluster_terms(cluster);
-    uint32_t level = 0;
+    const struct client_terms terms = cluster_terms(cluster);
+    struct tally_hash id;
 
-    if (cli_any(cli, "dry-run", "timeout")) return TALLY_OK;
-    cluster_set_terms(cluster, (struct client_terms){.timeout_ms = PROBE_MS, .fresh = true});
-    const enum tally_err err = cluster_level(cluster, &level, diag);
+    if (!cli_any(reading->cli, "dry-run", "timeout"))
+        cluster_set_terms(cluster,
+                          (struct client_terms){.timeout_ms = PROBE_MS, .fresh = true});
+    const enum tally_err err = cluster_ledger_id(cluster, &id, &reading->why);
 
     cluster_set_terms(cluster, terms);
-    return err == TALLY_E_TIMEOUT ? err : TALLY_OK;
+    if (err == TALLY_OK && !hash_equal(&id, &reading->signing.events->ledger_id))
+        return fail(&reading->why, TALLY_E_WRONG_LEDGER,
+                    "the event is for another ledger than the one that your settings name");
+    return err;
 }
 
 /* Sets the `client` of a reading, or its `failure`. */
@@ -76,7 +82,7 @@ static void connect_briefly(struct reading *reading)
     options.timeout_ms = options_timeout_ms(cli, TIMEOUT_S);
     reading->failure = cluster_connect(&options, true, &client, &reading->why);
     if (reading->failure != TALLY_OK) return;
-    reading->failure = probe(cli, client, &reading->why);
+    reading->failure = probe(reading, client);
     if (reading->failure == TALLY_OK) {
         reading->client = client;
         return;
@@ -188,19 +194,13 @@ static enum tally_err judge_several(struct reading *reading)
 
 /* ---- what the signer reads ---- */
 
-static json_t *details_of(const struct event *event)
-{
-    return allocated(event_details_json(
-        &(struct replay_item){.record.event.event = event->bytes, .event = *event}));
-}
-
 static void describe_as_json(struct reading *reading)
 {
     const struct signed_events *signing = &reading->signing;
     json_t *object = reading->result;
 
     if (signing->count == 1) {
-        out_put(object, "details", details_of(signing->events));
+        out_put(object, "details", event_details_of(signing->events));
         out_put(object, "effects", effects_json(NULL));
     }
     for (uint32_t i = 0; i < signing->count; i++) {
@@ -211,7 +211,7 @@ static void describe_as_json(struct reading *reading)
             out_append(object, "events",
                        json_pack("{s:s, s:s, s:s, s:o}", "event", event_type_name(event->type),
                                  "subject", event->subject, "actor", event->actor, "details",
-                                 details_of(event)));
+                                 event_details_of(event)));
     }
 }
 
@@ -219,15 +219,21 @@ static void describe(struct reading *reading)
 {
     struct cli *cli = reading->cli;
     const struct event *first = reading->signing.events;
-    const struct signed_sources sources = {.client = reading->client,
-                                           .trust_file = cli_text(cli, "trust"),
-                                           .store = {.credentials = cli->context.documents,
-                                                     .location = cli_text(cli, "documents"),
-                                                     .comment = reading->comment,
-                                                     .whole_comment = cli->output->verbose},
-                                           .verbose = cli->output->verbose};
+    const struct signed_sources sources = {
+        .client = reading->client,
+        .why_unconnected = reading->failure == TALLY_E_WRONG_LEDGER ? reading->why.text : NULL,
+        .trust_file = cli_text(cli, "trust"),
+        .store = {.credentials = cli->context.documents,
+                  .location = cli_text(cli, "documents"),
+                  .comment = reading->comment,
+                  .whole_comment = cli->output->verbose},
+        .verbose = cli->output->verbose};
     json_t *summary = cli_keep(cli, signed_summary(reading->signing, &sources, cli->region));
 
+    /* The summary has reported a failed store. The warnings about a vote add its consequence. */
+    if (documents_client_failure(cli->context.documents, NULL) != TALLY_OK &&
+        !concerns_apply(first))
+        cli->context.documents->warned = true;
     if (cli->output->json) {
         out_put(reading->result, "summary", json_incref(summary));
         describe_as_json(reading);
@@ -620,7 +626,7 @@ static enum tally_err show_waiting(struct cosigning *cosigning)
     if (comment->data != NULL) {
         char *text = region_alloc(cli->region, (size_t)comment->size + 1);
 
-        (void)inert_copy(bytes_of(comment->data, (size_t)comment->size), true, text);
+        (void)inert_copy(workflow_text_of(comment), true, text);
         out_set_text(reading.result, "comment", text);
     }
     warn_of_waiting_stops(cosigning);

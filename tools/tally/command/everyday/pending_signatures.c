@@ -83,12 +83,6 @@ static bool is_wanted(const struct review_query *query, const char *subject,
     return query->all || query->person[0] == '\0' || lists(principals, query->person);
 }
 
-static json_t *details_of(const struct event *event)
-{
-    return event_details_json(
-        &(struct replay_item){.record.event.event = event->bytes, .event = *event});
-}
-
 /* `listed` is the server's item. A comment that does not fit the event is looked for in the
  * store, like any other document. */
 static json_t *summary_of(const struct listing *listing, const struct batch_file *file,
@@ -100,7 +94,7 @@ static json_t *summary_of(const struct listing *listing, const struct batch_file
     (void)!waiting_comment(listed, file->events, region_arena(cli->region), &comment, NULL);
     const struct signed_sources sources = {
         .client = listing->source.client,
-        .trust_file = cli_text_if_any(cli, "trust"),
+        .trust_file = cli_has(cli, "trust") ? cli_text(cli, "trust") : setting("TALLY_TRUST"),
         .with_requests = true,
         .store = {.credentials = listing->source.credentials,
                   .location = listing->source.documents,
@@ -129,7 +123,7 @@ static void add_event(struct listing *listing, const struct waiting_event *waiti
         out_json_hash(first->hash.bytes), "type", event_type_name(first->type), "subject",
         first->subject, "actor", first->actor, "signed_by", waiting->signed_by, "waiting_for",
         waiting->waiting_for, "expires", out_json_time(waiting->expires_ms), "details",
-        details_of(first), "command",
+        event_details_of(first), "command",
         sign_command(listing->cli, hash, "", lacks_key(listing->cli, &file->signing))));
 
     out_put(item, "summary", summary_of(listing, file, listed));
@@ -137,10 +131,10 @@ static void add_event(struct listing *listing, const struct waiting_event *waiti
         out_set_text(item, "drop_command", drop_command(listing, hash, first->actor));
     for (const struct event *event = first; file->count > 1 && event < first + file->count;
          event++)
-        out_append(
-            item, "events",
-            allocated(json_pack("{s:s, s:s, s:o}", "type", event_type_name(event->type),
-                                "subject", event->subject, "details", details_of(event))));
+        out_append(item, "events",
+                   allocated(json_pack("{s:s, s:s, s:o}", "type", event_type_name(event->type),
+                                       "subject", event->subject, "details",
+                                       event_details_of(event))));
     out_append(listing->result, is_due ? "items" : "signed", item);
 }
 

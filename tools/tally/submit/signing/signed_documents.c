@@ -7,10 +7,12 @@
 #include "base/scoped.h"
 #include "base/text/inert.h"
 #include "base/text/text.h"
+#include "client/workflow/workflow_documents.h"
 #include "command/shell_word.h"
 #include "crypto/hash.h"
 #include "formats/event/json/event_describe.h"
 #include "output/out.h"
+#include "submit/absent_signers.h"
 
 enum { QUOTED_LINES = 8, QUOTED_CHARACTERS = 800 };
 
@@ -33,6 +35,13 @@ static const char *noun_of(const struct event_document *named, struct region *re
                    : region_printf(region, "%s document", role);
     if (!text_ends(role, "_digest")) return "document";
     return region_printf(region, "%.*s", (int)(strlen(role) - strlen("_digest")), role);
+}
+
+/* A field's document that was given as a comment is the actor's reason. */
+static const char *noun_for(const struct document *document, const char *noun)
+{
+    return document->data != NULL && workflow_text_of(document).size < document->size ? "reason"
+                                                                                      : noun;
 }
 
 static const char *command_for(const struct quoter *quoter, const char *words,
@@ -81,8 +90,7 @@ static void add_text(const struct quoter *quoter, const char *noun, struct bytes
 static void add_excerpt(const struct quoter *quoter, const char *noun,
                         const struct document *document, const char *command)
 {
-    const struct bytes content =
-        bytes_of(document->data, document->data == NULL ? 0 : (size_t)document->size);
+    const struct bytes content = workflow_text_of(document);
     const struct bytes excerpt = excerpt_of(content);
 
     if (excerpt.size == 0) {
@@ -101,10 +109,27 @@ static void add_comment(const struct quoter *quoter, const char *noun)
     const struct document *comment = quoter->store->comment;
 
     if (quoter->store->whole_comment)
-        add_text(quoter, noun, bytes_of(comment->data, (size_t)comment->size));
+        add_text(quoter, noun, workflow_text_of(comment));
     else
         add_excerpt(quoter, noun, comment,
                     command_for(quoter, "sign --dry-run --verbose", &quoter->event->hash));
+}
+
+/* A stop must not wait long for its documents. */
+static enum tally_err get(const struct quoter *quoter, const struct documents *store,
+                          const struct document_id *id, struct document *ret_document,
+                          struct tally_diag *diag)
+{
+    struct documents_client *client = quoter->store->credentials;
+
+    if (client == NULL) return documents_get(store, id, ret_document, diag);
+    const uint32_t timeout_ms = client->timeout_ms;
+
+    client->timeout_ms = absent_signers_timeout_ms(quoter->event, timeout_ms);
+    const enum tally_err err = documents_get(store, id, ret_document, diag);
+
+    client->timeout_ms = timeout_ms;
+    return err;
 }
 
 /* Errors: those of documents_choose() and documents_get(). */
@@ -117,7 +142,7 @@ static enum tally_err fetch(const struct quoter *quoter, const struct document_i
         return fail(diag, TALLY_E_NOT_FOUND, "the command has --no-documents");
     TRY(documents_choose(quoter->store->credentials, quoter->store->location,
                          &quoter->event->ledger_id, &store, diag));
-    const enum tally_err err = documents_get(&store, id, ret_document, diag);
+    const enum tally_err err = get(quoter, &store, id, ret_document, diag);
 
     if (err == TALLY_E_NOT_FOUND)
         return fail(diag, err, "your document store does not have it");
@@ -134,17 +159,17 @@ static void add_document(const struct quoter *quoter, const struct event_documen
 
     if (comment != NULL && comment->data != NULL &&
         hash_equal(&comment->id.hash, &named->id.hash)) {
-        add_comment(quoter, noun);
+        add_comment(quoter, noun_for(comment, noun));
         return;
     }
     /* Nothing proves that a policy's source matches the signed rules, which are shown. */
-    if (quoter->event->type == EVENT_POLICY_PUBLISHED) {
-        out_pushf(quoter->lines, "  %s: read it with '%s'", noun,
-                  command_for(quoter, "documents get", &named->id.hash));
+    if (quoter->event->type == EVENT_POLICY_PUBLISHED &&
+        text_same(named->role, "policy_source")) {
+        out_pushf(quoter->lines, "  A policy file is attached for exports, and has no effect.");
         return;
     }
     if (fetch(quoter, &named->id, &document, &diag) == TALLY_OK) {
-        add_excerpt(quoter, noun, &document,
+        add_excerpt(quoter, noun_for(&document, noun), &document,
                     command_for(quoter, "documents get", &named->id.hash));
         document_free(&document);
         return;

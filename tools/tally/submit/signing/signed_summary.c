@@ -1,5 +1,6 @@
 #include "submit/signing/signed_summary.h"
 
+#include <ctype.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -201,6 +202,7 @@ static void add_policy(const struct summariser *summariser, const struct event *
 {
     const struct signed_sources *sources = summariser->sources;
     const struct policy_change_query query = {.cluster = cluster_of(sources->client),
+                                              .why_unconnected = sources->why_unconnected,
                                               .trust_file = sources->trust_file,
                                               .with_requests = sources->with_requests};
     struct tally_hash digest;
@@ -208,6 +210,57 @@ static void add_policy(const struct summariser *summariser, const struct event *
     add_indented(summariser, policy_change_lines(&query, event));
     policy_digest(event->policy_published.policy, &digest);
     out_pushf(summariser->lines, "  digest: %s", OUT_HEX(digest.bytes));
+}
+
+/* Returns the recorded event with this hash, or NULL. */
+static const struct event *find_event(const struct summariser *summariser,
+                                      const struct tally_hash *hash)
+{
+    struct tally_client *client = summariser->sources->client;
+
+    if (client == NULL) return NULL;
+    struct history_event *found = region_zalloc(summariser->region, 1, sizeof *found);
+    const enum tally_err err =
+        history_event(cluster_of(client), hash, region_arena(summariser->region), found, NULL);
+
+    return err == TALLY_OK && hash_equal(&found->event.hash, hash) ? &found->event : NULL;
+}
+
+/* Returns "rolls back" for "REL_ROLLS_BACK". */
+static const char *relation_of(const json_t *reference, struct region *region)
+{
+    char *words = region_strdup(region, out_text_in(reference, "rel") + strlen("REL_"));
+
+    for (char *at = words; *at != '\0'; at++)
+        *at = *at == '_' ? ' ' : (char)tolower((unsigned char)*at);
+    return words;
+}
+
+static void add_references(const struct summariser *summariser, json_t *envelope)
+{
+    const json_t *references = json_object_get(envelope, "refs");
+    struct region *region = summariser->region;
+    json_auto_t *lines = allocated(json_array());
+
+    JSON_EACH (references, reference) {
+        struct tally_hash hash;
+
+        if (!text_begins(out_text_in(reference, "rel"), "REL_") ||
+            !out_hash_in(reference, "event_hash", &hash))
+            return;
+        const struct event *earlier = find_event(summariser, &hash);
+        const char *action =
+            earlier == NULL
+                ? ""
+                : region_printf(region, ", in which %s %s",
+                                earlier->actor[0] == '\0' ? "a root key" : actor_name(earlier),
+                                signed_headline(earlier, 1, region).past);
+
+        out_pushf(lines, "%s: the event %s%s", relation_of(reference, region),
+                  OUT_HEX(hash.bytes), action);
+    }
+    add_indented(summariser, json_incref(lines));
+    (void)json_object_del(envelope, "refs");
 }
 
 /* Adds all that follows the sentence, which has named the actor, and releases the statement. */
@@ -220,7 +273,9 @@ static void add_details(struct summariser *summariser, struct statement *stateme
     if (event->type == EVENT_POLICY_PUBLISHED) {
         add_policy(summariser, event);
         (void)json_object_del(statement->payload, "policy");
+        (void)json_object_del(statement->payload, "previous_digest");
     }
+    add_references(summariser, statement->envelope);
     (void)!event_each_key(event, add_key, summariser);
     if (event->type == EVENT_KEY_ENROLLED || event->type == EVENT_KEY_ROTATED)
         (void)json_object_del(statement->payload, "public_key");
@@ -229,29 +284,15 @@ static void add_details(struct summariser *summariser, struct statement *stateme
     statement_close(summariser, statement);
 }
 
-/* Returns the event that a withdrawal or a rejection ends, or NULL. */
-static const struct event *find_answered(const struct summariser *summariser,
-                                         const struct event *event)
-{
-    struct tally_client *client = summariser->sources->client;
-
-    if (client == NULL ||
-        (event->type != EVENT_APPROVAL_WITHDRAWN && event->type != EVENT_APPROVAL_REJECTED))
-        return NULL;
-    const struct tally_hash *hash = &event->transition.request;
-    struct history_event *found = region_zalloc(summariser->region, 1, sizeof *found);
-    const enum tally_err err =
-        history_event(cluster_of(client), hash, region_arena(summariser->region), found, NULL);
-
-    return err == TALLY_OK && hash_equal(&found->event.hash, hash) ? &found->event : NULL;
-}
-
 static void add_event(struct summariser *summariser, const char *opening,
                       const struct event *event)
 {
     struct region *region = summariser->region;
     struct statement statement = statement_open(event, region);
-    const struct event_referents referents = {.answered = find_answered(summariser, event)};
+    const bool answers =
+        event->type == EVENT_APPROVAL_WITHDRAWN || event->type == EVENT_APPROVAL_REJECTED;
+    const struct event_referents referents = {
+        .answered = answers ? find_event(summariser, &event->transition.request) : NULL};
     const struct event_phrase phrase =
         event_phrase_exact(event, &referents, statement.envelope, region);
     char *sentence =
@@ -264,9 +305,14 @@ static void add_event(struct summariser *summariser, const char *opening,
 
 /* ---- a newcomer ---- */
 
+static const char *kind_of(const struct event *registration, struct region *region)
+{
+    return event_value_text(registration->bytes, "kind", region_arena(region));
+}
+
 static const char *added_phrase(const struct event *registration, struct region *region)
 {
-    const char *kind = event_value_text(registration->bytes, "kind", region_arena(region));
+    const char *kind = kind_of(registration, region);
 
     return region_printf(region, "added the %s %s",
                          kind == NULL               ? "principal"
@@ -328,6 +374,9 @@ static uint32_t add_newcomer(struct summariser *summariser, const struct event *
     {
         out_pushf(summariser->lines, "  roles%s: %s", terms, value_text(names, region));
     }
+    if (json_object_size(roles) > 0 && !text_same(kind_of(events, region), "human"))
+        out_pushf(summariser->lines, "  Under a policy, it acts unattended only within a "
+                                     "delegation, which is signed separately.");
     return at;
 }
 

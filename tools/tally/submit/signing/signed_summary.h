@@ -27,7 +27,8 @@ static inline struct signed_events signed_events_of(const struct batch_file *fil
 
 /* All members are borrowed, and may be zero. */
 struct signed_sources {
-    struct tally_client *client; /* for the policy in force, and what a withdrawal ends */
+    struct tally_client *client; /* of the events' ledger, for its policy and earlier events */
+    const char *why_unconnected; /* a clause that says why there is none */
     const char *trust_file;
     struct signed_store store;
     bool with_requests; /* name those that a policy ends; the remarks of a dry run do so too */
