@@ -132,8 +132,10 @@ def only_a_named_report_is_stored(client, stop):
     post(client, note("unnamed"), 400, "does not commit to", report=report)
     post(client, stop, report=report)  # a stop goes on without a report that cannot be stored
     file = note("named", "--key=alice --with=bob.pub", annotation_added={"kind": "note", "digest": digest})
-    post(client, file, 400, "does not commit to", comment=report)
-    check(not list(store.rglob(f"*{digest[2:]}")), "a refused report is stored")
+    post(client, file, 400, "does not commit to", comment={"content": "bm8="})
+    post(client, file, 400, "does not commit to", comment=report | {"salt": "00" * 32})
+    check(post(client, file, comment=report)["comment"] == report, "a comment in place of the report is not kept")
+    check(not list(store.rglob(f"*{digest[2:]}")), "a refused report or a comment is stored")
     post(client, file, report=report)
     check(list(store.rglob(f"*{digest[2:]}")), "the report is not stored")
 

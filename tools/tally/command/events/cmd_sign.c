@@ -230,7 +230,7 @@ static void describe(struct reading *reading)
         .verbose = cli->output->verbose};
     json_t *summary = cli_keep(cli, signed_summary(reading->signing, &sources, cli->region));
 
-    /* The summary has reported a failed store. The warnings about a vote add its consequence. */
+    /* The summary has reported a failed store. A vote's warnings add the consequence. */
     if (documents_client_failure(cli->context.documents, NULL) != TALLY_OK &&
         !concerns_apply(first))
         cli->context.documents->warned = true;

@@ -139,7 +139,7 @@ static enum tally_err check_key(const struct principal_plan *plan, const struct 
                        plan->subject, (unsigned long long)known->ended_index, plan->key_phrase);
 }
 
-/* A scope may precede its subject, so only a name that resembles a registered one is suspect. */
+/* A scope may precede its subject, so only a name close to a registered one is suspect. */
 static void warn_of_mistyped_scopes(const struct principal_plan *plan, struct cluster cluster)
 {
     const char *scopes = plan->endpoint == NULL ? cli_text(plan->cli, "scope") : NULL;
