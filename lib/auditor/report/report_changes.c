@@ -1,29 +1,63 @@
 /* The report `changes`: every allowed event in an interval. */
+#include <string.h>
+
+#include "auditor/report/approvals/register.h"
 #include "auditor/report/needs.h"
 #include "auditor/report/report.h"
 #include "auditor/report/rows/row_table.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "crypto/hash.h"
+#include "formats/event/event_values.h"
 
-/* The table marks its rows by these, which come from the whole log. */
+/* The table completes its rows by these, which come from the whole log. */
 struct changes {
     text_set emergencies;         /* the hashes of the events that opened them */
     MAP_OF(uint64_t) compromised; /* by key id, the first record for which it was compromised */
+    text_set overrides;           /* the hashes of their events */
+    MAP_OF(const char *) deployed; /* versions, by deployment_key() */
+    uint32_t level;                /* the ledger's feature level */
 };
+
+/* With the name "", the key stands for the newest deployment of the artifact there. */
+static const char *deployment_key(struct region *region, const char *endpoint, const char *name,
+                                  const struct tally_hash *root)
+{
+    return region_printf(region, "%s %s %s", endpoint, name, OUT_HEX(root->bytes));
+}
 
 /* A scope has already selected every record whose row it keeps. */
 static void changes_needs(struct report *report, struct needs *needs)
 {
-    static const enum event_type marking[] = {EVENT_BREAKGLASS_OPENED, EVENT_KEY_REVOKED, 0};
+    static const enum event_type marking[] = {EVENT_BREAKGLASS_OPENED,  EVENT_KEY_REVOKED,
+                                              EVENT_DEPLOYMENT_STARTED, EVENT_LEDGER_GENESIS,
+                                              EVENT_LEDGER_UPGRADED,    0};
 
     if (!report_has_scope(report)) needs_range(needs, needs->from, needs->to);
     needs_types(needs, marking, needs->size);
+}
+
+static void learn_deployment(struct report *report, const struct event *event)
+{
+    struct changes *changes = report->state;
+    const char *const names[] = {event->deployment.deployment, ""};
+    const char *version = region_strdup(report->region, event->deployment.version);
+
+    for (size_t i = 0; i < COUNT(names); i++)
+        *REGION_MAP_PUT(report->region, &changes->deployed,
+                        deployment_key(report->of_row, event->subject, names[i],
+                                       &event->deployment.manifest_root)) = version;
 }
 
 static void learn_marks(struct report *report, const struct event *event)
 {
     struct changes *changes = report->state;
 
+    if (event->type == EVENT_LEDGER_GENESIS) changes->level = event->genesis.feature_level;
+    if (event->type == EVENT_LEDGER_UPGRADED) changes->level = event->upgraded.level;
+    if (event->type == EVENT_DEPLOYMENT_STARTED) learn_deployment(report, event);
+    if (register_is_override(event, changes->level))
+        (void)text_set_add(report->region, &changes->overrides, OUT_HEX(event->hash.bytes));
     if (event->type == EVENT_BREAKGLASS_OPENED)
         (void)text_set_add(report->region, &changes->emergencies, OUT_HEX(event->hash.bytes));
     if (event->type != EVENT_KEY_REVOKED || !event->key_revoked.compromised) return;
@@ -63,13 +97,69 @@ static const char *signers_cell(const struct report *report, const struct row *r
     return cell;
 }
 
-/* Returns the one field without which the type and the subject would say little. */
-static const char *detail_cell(const struct row *row, const struct event *event)
+/* Returns the version that was deployed with this root, or else the root. */
+static const char *artifact_text(const struct changes *changes, const struct row *row,
+                                 const struct event *event, const struct tally_hash *root)
 {
-    if (event->type != EVENT_ROLE_GRANTED && event->type != EVENT_ROLE_REVOKED)
-        return event->environment;
-    if (text_or_null(event->role.scope) == nullptr) return event->role.role;
-    return region_printf(row->region, "%s of %s", event->role.role, event->role.scope);
+    const char *name = event->deployment.deployment;
+    const char *const names[] = {name == nullptr ? "" : name, ""};
+
+    for (size_t i = 0; i < COUNT(names); i++) {
+        const char *const *version = MAP_GET(
+            &changes->deployed, deployment_key(row->region, event->subject, names[i], root));
+
+        if (version != nullptr) return row_short_subject(row, *version);
+    }
+    return hash_is_zero(root) ? "all artifacts" : row_short_root(row, root);
+}
+
+/* Returns what an event concerns besides its subject, or NULL. */
+static const char *object_text(const struct changes *changes, const struct row *row,
+                               const struct event *event)
+{
+    if (event->type == EVENT_ROLE_GRANTED || event->type == EVENT_ROLE_REVOKED)
+        return text_or_null(event->role.scope) == nullptr
+                   ? event->role.role
+                   : region_printf(row->region, "%s of %s", event->role.role,
+                                   event->role.scope);
+    if (!text_begins(event_type_name(event->type), "deployment."))
+        return text_or_null(event->environment);
+    const struct event_deployment *deployment = &event->deployment;
+    const char *artifact = artifact_text(changes, row, event, &deployment->manifest_root);
+
+    if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK)
+        return region_printf(row->region, "from %s to %s", artifact,
+                             artifact_text(changes, row, event, &deployment->to_root));
+    return event->type == EVENT_DEPLOYMENT_OBSERVED && deployment->stopped
+               ? region_printf(row->region, "%s stopped", artifact)
+               : artifact;
+}
+
+/* Returns the fields without which the type and the subject would say little. */
+static const char *detail_cell(const struct changes *changes, const struct row *row,
+                               const struct event *event)
+{
+    enum { VALUES_MAX = 32 };
+    static const char plain[] = "status result verdict outcome finding resolution";
+    static const char labelled[] = "cause severity field licence alias";
+    const char *cell = object_text(changes, row, event);
+    struct event_value values[VALUES_MAX];
+    uint32_t count = 0;
+
+    if (event_values(event->bytes, region_arena(row->region), values, VALUES_MAX, &count) !=
+        TALLY_OK)
+        return cell;
+    for (uint32_t i = 0; i < count; i++) {
+        const char *name = values[i].name, *text = values[i].text;
+
+        if (text_or_null(text) == nullptr) continue;
+        if (text_word_in(plain, name, strlen(name)))
+            cell = row_list_add(row, cell, text);
+        else if (text_word_in(labelled, name, strlen(name)))
+            cell = row_list_add(row, cell, region_printf(row->region, "%s %s", name, text));
+    }
+    if (event->type != EVENT_ALIAS_SET) return cell;
+    return row_list_add(row, cell, row_short_subject(row, event->alias.version));
 }
 
 static const char *exceptions_cell(const struct changes *changes, const struct row *row,
@@ -84,6 +174,8 @@ static const char *exceptions_cell(const struct changes *changes, const struct r
         (cause != nullptr &&
          MAP_GET(&changes->emergencies, OUT_HEX(cause->event_hash.bytes)) != nullptr))
         cell = "emergency";
+    if (MAP_GET(&changes->overrides, OUT_HEX(event->hash.bytes)) != nullptr)
+        cell = row_list_add(row, cell, "override");
     for (uint32_t i = 0; i < item->record.event.signers_count; i++) {
         const uint64_t *since =
             MAP_GET(&changes->compromised, OUT_HEX(item->record.event.signers[i].key_id.bytes));
@@ -101,9 +193,9 @@ static void fill(const struct report *report, const struct row *row,
     cells[0] = region_printf(row->region, "%llu", (unsigned long long)item->index);
     cells[1] = row_minute(row, item->time_ms);
     cells[2] = item->type;
-    cells[3] = people_rename(&row->people, row_short_version(row, item->subject), row->region);
+    cells[3] = people_rename(&row->people, row_short_subject(row, item->subject), row->region);
     cells[4] = signers_cell(report, row, item);
-    cells[5] = detail_cell(row, &item->record->event);
+    cells[5] = detail_cell(report->state, row, &item->record->event);
     cells[6] = exceptions_cell(report->state, row, item->record);
 }
 

@@ -118,6 +118,12 @@ json_t *report_covers(const struct report *report, const struct source *source,
     return covers;
 }
 
+/* A table is the short form of a report, so only what qualifies its result follows it. */
+static bool is_table(const struct report *report)
+{
+    return !report->csv && !report->output->verbose && report->kind->table_form != NULL;
+}
+
 /* States what this run has verified, and what it has taken from the folder of --state. */
 static void print_verified(const struct report *report, const struct audit_result *result,
                            FILE *to)
@@ -127,14 +133,16 @@ static void print_verified(const struct report *report, const struct audit_resul
     if (result->resumed > 0)
         (void)snprintf(replayed, sizeof replayed, "%llu new records",
                        (unsigned long long)(result->size - result->resumed));
-    (void)fprintf(
-        to, "covers     from size 0 to size %llu: %s replayed, %llu signatures verified\n",
-        (unsigned long long)result->size, replayed, (unsigned long long)result->signatures);
+    if (!is_table(report))
+        (void)fprintf(
+            to, "covers     from size 0 to size %llu: %s replayed, %llu signatures verified\n",
+            (unsigned long long)result->size, replayed, (unsigned long long)result->signatures);
     if (result->resumed > 0)
         (void)fprintf(to,
                       "state      this run trusts %s for the first %llu records, which earlier "
                       "runs verified and indexed\n",
                       report->mirror, (unsigned long long)result->resumed);
+    if (is_table(report)) return;
     (void)fprintf(to, "root       %s, recomputed from %s; it matches the checkpoint\n",
                   out_hex(result->root.bytes, hex),
                   result->resumed > 0 ? "that state and the new records" : "every record");
@@ -166,6 +174,18 @@ static void print_filters(const struct report *report, FILE *to)
     if (pairs.count > 0) (void)fprintf(to, "only       %s\n", row_texts_join(&pairs, region));
 }
 
+static void print_interval(const struct report *report, FILE *to)
+{
+    (void)fprintf(to, "interval   from %s to %s%s",
+                  report->has_from ? OUT_TIME_MS(report->from_ms) : "genesis",
+                  report->has_to ? "before " : "",
+                  report->has_to ? OUT_TIME_MS(report->to_ms) : "the end of the log");
+    if (!is_table(report))
+        (void)fprintf(to, ": %llu record%s", (unsigned long long)report->inside,
+                      report->inside == 1 ? "" : "s");
+    (void)fputc('\n', to);
+}
+
 /* Prints the coverage after the rows. CSV has no field for it, so there it goes to standard
  * error. */
 static void print_covers(const struct report *report, const struct source *source,
@@ -187,14 +207,9 @@ static void print_covers(const struct report *report, const struct source *sourc
     if (report->of_moment)
         (void)fprintf(to, "moment     %s%s\n", OUT_TIME_MS(report_moment(report)),
                       report->has_to ? "" : ", now");
-    if (report->has_from || report->has_to)
-        (void)fprintf(to, "interval   from %s to %s%s: %llu record%s\n",
-                      report->has_from ? OUT_TIME_MS(report->from_ms) : "genesis",
-                      report->has_to ? "before " : "",
-                      report->has_to ? OUT_TIME_MS(report->to_ms) : "the end of the log",
-                      (unsigned long long)report->inside, report->inside == 1 ? "" : "s");
+    if (report->has_from || report->has_to) print_interval(report, to);
     print_verified(report, result, to);
-    if (source->trust != NULL) {
+    if (source->trust != NULL && !is_table(report)) {
         (void)fprintf(to, "checkpoint signed %s %s%s; cosigned by",
                       source->found.unwitnessed ? "by the members in" : "as",
                       source->trust_file, source->found.unwitnessed ? "" : " requires");
@@ -428,8 +443,7 @@ static enum tally_err print_table(struct report *report)
 static enum tally_err print_rows(struct report *report, const struct source *source)
 {
     if (report->csv) print_csv_header(report);
-    if (!report->csv && !report->output->verbose && report->kind->table_form != NULL)
-        return print_table(report);
+    if (is_table(report)) return print_table(report);
     return is_summarised(report) ? print_summarised(report, source)
                                  : each_entry(report, print_entry, report);
 }

@@ -108,8 +108,7 @@ static void learn_override(struct approval_register *collector, const struct rep
     REGION_APPEND(region, collector->overrides, collector->overrides_count, override);
 }
 
-/* Older feature levels record the same events as ordinary corrections. */
-static bool is_override(const struct event *event, uint32_t level)
+bool register_is_override(const struct event *event, uint32_t level)
 {
     if (!endings_is_override(event)) return false;
     return level_has(level, FEATURE_FINDING_AUTHORITY) ||
@@ -125,7 +124,7 @@ static enum tally_err learn(struct approval_register *collector, const struct re
     if (!report_allowed(item)) return TALLY_OK;
     if (event->type == EVENT_LEDGER_GENESIS) collector->level = event->genesis.feature_level;
     if (event->type == EVENT_LEDGER_UPGRADED) collector->level = event->upgraded.level;
-    if (is_override(event, collector->level)) learn_override(collector, item);
+    if (register_is_override(event, collector->level)) learn_override(collector, item);
     if (event->type != EVENT_APPROVAL_REQUESTED && event->type != EVENT_STAGE_TRANSITIONED)
         return TALLY_OK;
     if (!timeline_in_scope(report, event->subject, event->environment)) return TALLY_OK;

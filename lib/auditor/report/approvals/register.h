@@ -141,6 +141,10 @@ TALLY_NODISCARD enum tally_err register_each_refusal(struct approval_register *c
  * `compromised_key`. */
 TALLY_NODISCARD enum tally_err register_each_earlier(struct approval_register *collector,
                                                      register_row_fn *visit, void *context);
+/* Returns the subject of the override in this record, or NULL. */
+const char *register_overridden(const struct approval_register *collector, uint64_t index);
+/* Older feature levels record the events of an override as ordinary corrections. */
+bool register_is_override(const struct event *event, uint32_t level);
 /* Returns what served. Its periods are complete from the kind's `end` on. */
 const struct timeline *register_timeline(const struct approval_register *collector);
 

@@ -3,6 +3,7 @@
 #include "auditor/report/rows/row_table.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
+#include "crypto/hash.h"
 
 struct approvals {
     struct approval_register *collector; /* NULL until it is needed */
@@ -91,25 +92,58 @@ static const char *exceptions_cell(const struct row *row, const struct register_
     return cell;
 }
 
+static const char *subject_cell(const struct approval_register *collector,
+                                const struct row *row, const struct register_row *item)
+{
+    if (item->kind == REGISTER_OVERRIDE)
+        return row_short_subject(row, register_overridden(collector, item->index.value));
+    const char *artifact = text_or_null(item->version) == nullptr
+                               ? row_short_root(row, &item->manifest_root)
+                               : row_short_subject(row, item->version);
+
+    if (register_is_approval(item) || item->served_at.count == 0) return artifact;
+    return region_printf(row->region, "%s at %s", artifact, item->served_at.items[0]);
+}
+
+/* A time of service has no record of its own, so it gets the one that began the service. */
+static const char *record_cell(const struct approval_register *collector, const struct row *row,
+                               const struct register_row *item)
+{
+    const struct timeline *timeline = register_timeline(collector);
+    uint64_t index = item->index.value;
+
+    for (size_t i = 0; item->kind == REGISTER_SERVICE && i < timeline->count; i++) {
+        const struct timeline_period *period = &timeline->periods[i];
+
+        if (period->from.time_ms <= item->time_ms &&
+            hash_equal(&period->root, &item->manifest_root) &&
+            text_among(period->place, item->served_at.items, item->served_at.count))
+            index = max_u64(index, period->from.index);
+    }
+    return index == 0 ? nullptr : region_printf(row->region, "%llu", (unsigned long long)index);
+}
+
 static void fill(const struct report *report, const struct row *row,
                  const char *cells[ROW_CELLS_MAX])
 {
     const struct register_row *item = row->members;
+    const struct approvals *approvals = report->state;
 
-    (void)report;
     cells[0] = row_minute(row, item->time_ms);
     cells[1] = register_kind_words[item->kind];
-    cells[2] = row_short_version(row, item->version);
+    cells[2] = subject_cell(approvals->collector, row, item);
     cells[3] = item->environment;
     cells[4] = people_cell(row, &item->authors);
     cells[5] = approvers_cell(row, item);
     cells[6] = end_cell(row, item);
-    cells[7] = exceptions_cell(row, item);
+    cells[7] = record_cell(approvals->collector, row, item);
+    cells[8] = exceptions_cell(row, item);
 }
 
-static const struct row_table_form table_form = {
-    {"TIME", "KIND", "VERSION", "ENVIRONMENT", "AUTHORS", "DECIDED BY", "END", "EXCEPTIONS"},
-    fill};
+static const struct row_table_form table_form = {{"TIME", "KIND", "SUBJECT", "ENVIRONMENT",
+                                                  "AUTHORS", "DECIDED BY", "END", "RECORD",
+                                                  "EXCEPTIONS"},
+                                                 fill};
 
 const struct report_kind report_approvals = {
     .command = "report approvals",

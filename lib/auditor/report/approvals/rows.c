@@ -432,14 +432,26 @@ static int compare_override(const void *index, const void *override)
     return (one > other) - (one < other);
 }
 
+static const struct register_override *override_at(const struct approval_register *collector,
+                                                   uint64_t index)
+{
+    return bsearch(&index, collector->overrides, collector->overrides_count,
+                   sizeof *collector->overrides, compare_override);
+}
+
+const char *register_overridden(const struct approval_register *collector, uint64_t index)
+{
+    const struct register_override *override = override_at(collector, index);
+
+    return override == NULL ? NULL : override->subject;
+}
+
 /* An override has no environment, and one of a base or of data can concern any model. */
 static enum tally_err give_override(struct maker *maker)
 {
     const struct approval_register *collector = maker->collector;
     const char *model = collector->report->scopes[REPORT_MODEL].subject;
-    const struct register_override *override =
-        bsearch(&maker->row.index.value, collector->overrides, collector->overrides_count,
-                sizeof *collector->overrides, compare_override);
+    const struct register_override *override = override_at(collector, maker->row.index.value);
 
     if (override == NULL) return TALLY_OK;
     if (model[0] != '\0' && maker->row.version != NULL && !override->concerns_a_row &&

@@ -7,6 +7,7 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "base/text/visible.h"
+#include "client/read/catalog.h"
 #include "formats/event/event_types.h"
 
 enum { WIDTH_MAX = 48 }; /* a longer cell shifts the rest of its own line only */
@@ -90,14 +91,16 @@ const char *row_minute(const struct row *row, uint64_t time_ms)
     return region_printf(row->region, "%.*sZ", (int)MINUTE_LENGTH, OUT_TIME_MS(time_ms));
 }
 
-const char *row_short_version(const struct row *row, const char *subject)
+const char *row_short_subject(const struct row *row, const char *subject)
 {
     if (subject == nullptr || event_subject_kind(subject, nullptr) != SUBJECT_VERSION)
         return subject;
-    const char *model = subject + strlen("model/");
+    return region_printf(row->region, "%.*s%s", CATALOG_SHORT(subject));
+}
 
-    return region_printf(row->region, "%.*s/%s", (int)strcspn(model, "/"), model,
-                         text_last_segment(subject));
+const char *row_short_root(const struct row *row, const struct tally_hash *root)
+{
+    return region_printf(row->region, "%.12s", OUT_HEX(root->bytes));
 }
 
 const char *row_short_person(const struct row *row, const char *principal)

@@ -8,7 +8,7 @@
 #include "auditor/report/rows/row.h"
 #include "auditor/report/spool.h"
 
-enum { ROW_CELLS_MAX = 8 };
+enum { ROW_CELLS_MAX = 9 };
 
 struct report;
 
@@ -39,7 +39,9 @@ void row_table_close(struct row_table *table);
 /* Returns a time such as "2026-03-01T12:00Z". */
 const char *row_minute(const struct row *row, uint64_t time_ms);
 /* Returns MODEL/VERSION for a version, and any other subject, or NULL, as it is. */
-const char *row_short_version(const struct row *row, const char *subject);
+const char *row_short_subject(const struct row *row, const char *subject);
+/* Returns the first digits of a manifest root. */
+const char *row_short_root(const struct row *row, const struct tally_hash *root);
 /* Returns "Ada Example (p7f3)" for a principal with a name, and otherwise "p7f3". */
 const char *row_short_person(const struct row *row, const char *principal);
 /* Returns `list`, which may be NULL, with a comma and the further item. */
