@@ -3,8 +3,8 @@
  *
  * Every line of a file goes through put_rows(), which makes hidden characters visible and wraps
  * the line itself. In a review each part has a budget of rows. A file that exceeds it loses its
- * unchanged lines first, and then its unchanged words. A part that is cut says so, and names
- * the command that shows it. */
+ * unchanged lines first, and then its unchanged words. A prompt never loses a change. A part
+ * that is cut says so, and names the command that shows it. */
 #include "auditor/diff/diff_print.h"
 
 #include <jansson.h>
@@ -480,7 +480,10 @@ static void print_changes(struct printer *printer, const struct diff_file *file,
     if (printer->form == DIFF_REVIEW && !fits(*printer, file))
         printer->run_rows = rows; /* this leaves out the unchanged lines */
     if (printer->run_rows > 0 && !fits(*printer, file)) {
-        print_excerpts(printer, file, rows);
+        const bool is_prompt = texts_rank(file->path) == TEXT_PROMPT;
+
+        if (is_prompt) start_part(printer, UINT32_MAX);
+        print_excerpts(printer, file, is_prompt ? UINT32_MAX : rows);
     } else {
         print_content(printer, &file->content);
         print_metadata(printer, &file->metadata);
