@@ -6,63 +6,197 @@
 #include "auditor/status/nearness.h"
 #include "auditor/status/serving_list.h"
 #include "base/count.h"
-#include "base/os/clock.h"
 #include "base/scoped.h"
 #include "base/text/text.h"
+#include "client/read/observations.h"
+#include "client/read/search.h"
 #include "client/read/validity.h"
+#include "governance/state/subject.h"
 
 enum { EXPIRED_LISTED_MS = 14 * 24 * 60 * 60 * 1000 };
 
-struct usage {
-    struct region *region;
-    MAP_OF(bool) serving;    /* by version and environment */
-    MAP_OF(uint64_t) newest; /* the record of the newest approval, by model and environment */
-    uint64_t now_ms;         /* by this machine's clock or the node's, whichever is later */
+struct approval {
+    const char *version;
+    uint64_t due_ms;
+    bool is_near, serves;
+    bool is_leading; /* no version that was registered later has a valid approval */
 };
 
-static const char *version_key(const struct usage *usage, const char *version,
-                               const char *environment)
+/* The approvals of one model for one environment. */
+struct line {
+    const char *model, *environment;
+    MAP_OF(struct approval) approvals; /* by version */
+    uint64_t now_ms;
+};
+
+struct survey {
+    struct cluster cluster;
+    const char *environment; /* or NULL */
+    struct region *region;
+    struct tally_diag *diag;
+    uint64_t now_ms;
+    MAP_OF(bool) serving; /* by version and environment */
+    MAP_OF(bool) expired; /* the versions that serve after the expiry of an approval */
+    size_t must_stop;
+    MAP_OF(struct line) lines; /* by model and environment */
+};
+
+static const char *key_of(const struct survey *survey, const char *subject,
+                          const char *environment)
 {
-    return region_printf(usage->region, "%s %s", version, environment);
+    return region_printf(survey->region, "%s %s", subject, environment);
 }
 
-static const char *model_key(const struct usage *usage, const struct event *approval)
+/* ---- reading ---- */
+
+static enum tally_err read_serving(struct survey *survey)
 {
-    const char *version = approval->subject;
+    const struct tally_serving_query query = {.environment = survey->environment};
+    struct pages pages = {survey->cluster, .diag = survey->diag};
 
-    return region_printf(usage->region, "%.*s %s", (int)(text_last_segment(version) - version),
-                         version, approval->environment);
-}
-
-static enum tally_err read_serving(struct cluster cluster, const char *environment,
-                                   struct usage *usage, struct tally_diag *diag)
-{
-    struct pages pages = {cluster, .diag = diag};
-
-    while (pages_serving(&pages, (struct tally_serving_query){.environment = environment})) {
+    while (pages_serving(&pages, query)) {
         for (size_t i = 0; i < pages.serving->items_count; i++) {
             const struct tally_serving *item = &pages.serving->items[i];
-            const char *key = version_key(usage, serving_version(item), item->environment);
+            const char *version = serving_version(item);
 
-            *REGION_MAP_PUT(usage->region, &usage->serving, key) = true;
-            usage->now_ms = max_u64(usage->now_ms, item->answer->as_of_ms);
+            *REGION_MAP_PUT(survey->region, &survey->serving,
+                            key_of(survey, version, item->environment)) = true;
+            if (text_same(item->answer->reason, "approval_expired"))
+                *REGION_MAP_PUT(survey->region, &survey->expired, version) = true;
+            survey->must_stop += item->answer->check.answer != TALLY_OK;
+            survey->now_ms = max_u64(survey->now_ms, item->answer->as_of_ms);
         }
     }
     return pages.err;
 }
 
-static bool is_listed(const struct usage *usage, const struct validity_item *item)
+/* An approval keeps the lifetime that its own policy gave it, so every policy counts. */
+static enum tally_err find_longest_lifetime(const struct survey *survey, uint64_t *ret_ms)
 {
-    const struct event *event = &item->record.event;
+    struct arena *arena = region_arena(survey->region);
+    struct history published;
+
+    TRY(history_policies(survey->cluster, arena, &published, survey->diag));
+    for (uint32_t i = 0; i < published.count; i++) {
+        struct policy policy;
+
+        TRY(policy_decode(published.events[i].event.policy_published.policy, arena, &policy,
+                          survey->diag));
+        for (uint32_t r = 0; r < policy.rules_count; r++)
+            for (uint32_t c = 0; c < policy.rules[r].clauses_count; c++)
+                if (policy.rules[r].clauses[c].type == POLICY_CLAUSE_VALID_FOR)
+                    *ret_ms = max_u64(*ret_ms, policy.rules[r].clauses[c].valid_for_ms);
+    }
+    return TALLY_OK;
+}
+
+static void take_approval(void *context, const struct validity_item *item)
+{
+    struct survey *survey = context;
+    struct region *region = survey->region;
+    const char *version = item->record.event.subject;
+    const char *environment = item->record.event.environment;
     const uint64_t due_ms = item->deadline.due_ms;
 
-    if (usage->now_ms < nearness_begins_ms(item->record.time_ms, due_ms, NEARNESS_MS_MAX))
-        return false;
-    if (MAP_GET(&usage->serving, version_key(usage, event->subject, event->environment)) !=
-        nullptr)
-        return true;
-    return *MAP_GET(&usage->newest, model_key(usage, event)) == item->record.index &&
-           usage->now_ms < due_ms + EXPIRED_LISTED_MS;
+    if (item->deadline.kind != DEADLINE_APPROVAL) return;
+    if (survey->environment != nullptr && !text_same(survey->environment, environment)) return;
+    const bool serves =
+        MAP_GET(&survey->serving, key_of(survey, version, environment)) != nullptr;
+
+    if (!serves && survey->now_ms - EXPIRED_LISTED_MS >= due_ms) return;
+    const char *model = SUBJECT_TOP(version);
+    struct line *line =
+        REGION_MAP_PUT(region, &survey->lines, key_of(survey, model, environment));
+
+    if (line->model == nullptr)
+        *line = (struct line){region_strdup(region, model), region_strdup(region, environment),
+                              .now_ms = survey->now_ms};
+    *REGION_MAP_PUT(region, &line->approvals, version) = (struct approval){
+        .version = region_strdup(region, version),
+        .due_ms = due_ms,
+        .is_near =
+            survey->now_ms >= nearness_begins_ms(item->record.time_ms, due_ms, NEARNESS_MS_MAX),
+        .serves = serves};
+}
+
+static enum tally_err read_expired(struct survey *survey, const char *version)
+{
+    struct validity_list list;
+
+    TRY(validity_read(survey->cluster, EVENT_STAGE_TRANSITIONED, version,
+                      region_arena(survey->region), &list, survey->diag));
+    for (uint32_t i = 0; i < list.count; i++) take_approval(survey, &list.items[i]);
+    return TALLY_OK;
+}
+
+static enum tally_err read_approvals(struct survey *survey)
+{
+    const struct cluster cluster = survey->cluster;
+    struct observation_reader clock = {};
+    uint64_t lifetime_ms = 0;
+
+    TRY(cluster_tolerate(cluster, observations_open(cluster, &clock, survey->diag)));
+    survey->now_ms = clock.now_ms;
+    TRY(cluster_tolerate(cluster, read_serving(survey)));
+    TRY(find_longest_lifetime(survey, &lifetime_ms));
+    if (lifetime_ms == 0 || survey->now_ms == 0) return TALLY_OK;
+    MAP_EACH (&survey->expired, version)
+        TRY(cluster_tolerate(cluster, read_expired(survey, map_key(version))));
+    const uint64_t listed_ms = survey->now_ms - EXPIRED_LISTED_MS;
+
+    return validity_each_since(cluster, EVENT_STAGE_TRANSITIONED,
+                               listed_ms - min_u64(listed_ms, lifetime_ms), take_approval,
+                               survey, survey->diag);
+}
+
+/* ---- selecting ---- */
+
+static enum tally_err take_registration(void *context, const struct history_event *item,
+                                        bool *ret_stop)
+{
+    const struct line *line = context;
+    struct approval *approval = MAP_GET(&line->approvals, item->event.subject);
+
+    if (approval == nullptr) return TALLY_OK;
+    approval->is_leading = true;
+    *ret_stop = approval->due_ms > line->now_ms;
+    return TALLY_OK;
+}
+
+/* A renewal is the newest promotion of an old version, so only the registrations give the
+ * order. */
+static enum tally_err find_leading(const struct survey *survey, struct line *line)
+{
+    const struct history_search newest_first = {
+        line->model, SEARCH_TYPES(EVENT_VERSION_REGISTERED), .context = line};
+    bool has_valid = false, has_doubt = false;
+
+    MAP_EACH (&line->approvals, approval) {
+        has_valid |= approval->due_ms > line->now_ms;
+        has_doubt |= approval->is_near && !approval->serves;
+    }
+    if (has_valid && has_doubt && line->approvals.map.count > 1)
+        return search_each(survey->cluster, &newest_first, take_registration, survey->diag);
+    MAP_EACH (&line->approvals, approval) approval->is_leading = true;
+    return TALLY_OK;
+}
+
+static void list_line(const struct line *line, struct region *region,
+                      struct expiring_approvals *list)
+{
+    MAP_EACH (&line->approvals, approval) {
+        const bool has_expired = approval->due_ms <= line->now_ms;
+        const bool is_superseded = !approval->serves && !approval->is_leading;
+
+        if (!approval->is_near || (has_expired && is_superseded)) continue;
+        REGION_APPEND(
+            region, list->items, list->count,
+            (struct expiring_approval){.version = region_strdup(region, approval->version),
+                                       .environment = region_strdup(region, line->environment),
+                                       .expires_ms = approval->due_ms,
+                                       .has_expired = has_expired,
+                                       .is_superseded = is_superseded});
+    }
 }
 
 static int earliest_first(const void *a, const void *b)
@@ -85,33 +219,14 @@ enum tally_err expiring_approvals_read(struct cluster cluster, const char *envir
                                        struct tally_diag *diag)
 {
     SCOPED(close_region) struct region *scratch = region_open();
-    struct usage usage = {.region = scratch, .now_ms = clock_wall_ms()};
-    struct validity_list approvals;
-    struct expiring_approvals list = {};
-    bool can_expire = false;
+    struct survey survey = {cluster, environment, scratch, .diag = diag};
 
-    TRY(validity_read(cluster, EVENT_STAGE_TRANSITIONED, nullptr, region_arena(scratch),
-                      &approvals, diag));
-    for (uint32_t i = 0; i < approvals.count; i++) {
-        const struct history_event *record = &approvals.items[i].record;
+    TRY(read_approvals(&survey));
+    struct expiring_approvals list = {.must_stop = survey.must_stop};
 
-        *REGION_MAP_PUT(scratch, &usage.newest, model_key(&usage, &record->event)) =
-            record->index;
-        can_expire |= approvals.items[i].deadline.kind == DEADLINE_APPROVAL;
-    }
-    if (can_expire) TRY(read_serving(cluster, environment, &usage, diag));
-    for (uint32_t i = 0; i < approvals.count; i++) {
-        const struct validity_item *item = &approvals.items[i];
-        const struct event *event = &item->record.event;
-
-        if (item->deadline.kind != DEADLINE_APPROVAL || !is_listed(&usage, item)) continue;
-        if (environment != nullptr && !text_same(environment, event->environment)) continue;
-        REGION_APPEND(
-            region, list.items, list.count,
-            (struct expiring_approval){.version = region_strdup(region, event->subject),
-                                       .environment = region_strdup(region, event->environment),
-                                       .expires_ms = item->deadline.due_ms,
-                                       .has_expired = item->deadline.due_ms <= usage.now_ms});
+    MAP_EACH (&survey.lines, line) {
+        TRY(cluster_tolerate(cluster, find_leading(&survey, line)));
+        list_line(line, region, &list);
     }
     if (list.count > 1) qsort(list.items, list.count, sizeof *list.items, earliest_first);
     *ret_list = list;

@@ -77,6 +77,15 @@ static enum tally_err add_facts(struct review_work *work, struct review *review)
     return err == TALLY_OK ? for_each_request(work, review, review_add_compromises) : err;
 }
 
+/* A single request would get a page, which its requester does not need. */
+static void unlist_only_request(struct review *review)
+{
+    REGION_APPEND(review->region, review->unlisted, review->unlisted_count,
+                  review->requests[0]);
+    review->requests_count = 0;
+    review->hidden++;
+}
+
 /* The caller has set the query, the client and the source of the records. */
 static enum tally_err read_passes(struct review_work work, struct review **ret_review)
 {
@@ -93,6 +102,8 @@ static enum tally_err read_passes(struct review_work work, struct review **ret_r
     enum tally_err err = arena_open(RECORDS_ARENA_SIZE_MAX, &work.records.arena);
 
     if (err == TALLY_OK) err = review_list(&work, review);
+    if (review->requests_count == 1 && review_is_own_entry(query, &review->requests[0]))
+        unlist_only_request(review);
     own.only_concerns |= query->summarised && is_list(query, review);
     if (err == TALLY_OK && is_list(query, review))
         err = review_group_conversions(&work, review);
@@ -197,6 +208,13 @@ const char *review_arguments(const char *version, const char *environment,
 bool review_has_pages(const struct review_query *query, const struct review *review)
 {
     return review->requests_count == 1 || query->version != NULL;
+}
+
+bool review_is_own_entry(const struct review_query *query, const struct review_request *request)
+{
+    return query->brief && query->version == NULL && !query->all &&
+           request->turn != REVIEW_WAITS && !request->discussion.to_answer &&
+           text_same(request->heading.act.by, query->person);
 }
 
 bool review_meets_policy(const struct review_request *request)

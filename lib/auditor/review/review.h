@@ -15,6 +15,7 @@
 #include "auditor/review/document_view.h"
 #include "auditor/review/dossier.h"
 #include "auditor/review/expiring_approvals.h"
+#include "auditor/review/expiring_grants.h"
 #include "auditor/review/jobs.h"
 #include "auditor/review/renewal.h"
 
@@ -241,7 +242,9 @@ struct review {
     struct review_request *unlisted;
     size_t unlisted_count;
     struct expiring_approvals expiring; /* empty unless the caller sets it */
-    size_t hidden_tasks;        /* duties and expiring approvals that are other people's */
+    struct expiring_grants grants;      /* likewise */
+    const char *status_command;         /* review_advise() sets it */
+    size_t hidden_tasks;        /* duties and expiries that need nothing from the person */
     struct review_names *names; /* NULL unless the query is `with_documents` */
     struct region *region;      /* holds the review */
 };
@@ -290,6 +293,9 @@ const char *review_arguments(const char *version, const char *environment,
 const struct review_duty_form *review_duty_form(enum event_type type);
 /* Does each request get a review page, instead of an entry in a list? */
 bool review_has_pages(const struct review_query *query, const struct review *review);
+/* Is it the person's own request in a list, on which only others can vote? */
+bool review_is_own_entry(const struct review_query *query,
+                         const struct review_request *request);
 /* Does the request meet every requirement? */
 bool review_meets_policy(const struct review_request *request);
 /* Return why a request does not wait for the person who asks, or NULL if it does. */

@@ -12,13 +12,16 @@
 #include "crypto/hash.h"
 
 enum {
-    VOTERS_ASKED_MAX = 12, /* for one request */
-    NAMED_MAX = 3,         /* of the people for whom a request waits */
-    OTHERS_TRIED_MAX = 8,  /* dry runs for other people, in one review */
+    VOTERS_ASKED_MAX = 12,  /* for one request */
+    NAMED_MAX = 3,          /* of the people for whom a request waits */
+    OTHERS_TRIED_MAX = 8,   /* dry runs for other people, in one review */
+    GRANTS_ADVISED_MAX = 5, /* the earliest roles and delegations, in one review */
 };
 
 /* It stands for the file that the user will give. An encoder refuses plain placeholders. */
-#define ANY_DIGEST "845e91831319e89c4d656bdb80c278ac09a7230d61e5dfd2e1b1fbb436ac8917"
+#define ANY_DIGEST  "845e91831319e89c4d656bdb80c278ac09a7230d61e5dfd2e1b1fbb436ac8917"
+
+#define RENEWED_FOR "90d" /* the suggested lifetime of a role or a delegation */
 
 struct adviser {
     struct cluster cluster;
@@ -333,6 +336,32 @@ static enum tally_err select_unlisted(struct adviser *adviser, struct review *re
 
 /* ---- tasks and renewals ---- */
 
+/* Sets *command if the ledger would allow it, alone or with a second signer for the step.
+ * Otherwise it sets *denial. */
+static enum tally_err advise_cosigned(struct adviser *adviser, struct forecast forecast,
+                                      struct candidate_step step, const char *arguments,
+                                      const char **command, const char **denial)
+{
+    struct review_people second = {};
+    struct forecast_outcome outcome;
+
+    TRY(try_own(adviser, forecast, &outcome));
+    /* It is the policy that asks for a second administrator, and no precondition. */
+    const bool may_lack_admin =
+        step.type == EVENT_ROLE_GRANTED && !outcome.allowed && adviser->signer.name != nullptr;
+
+    if (outcome.is_fixable || may_lack_admin)
+        TRY(try_others(adviser, forecast, step, 1, &second));
+    if (second.names.count > 0)
+        arguments =
+            region_printf(adviser->region, "%s --with=%s", arguments, second.names.items[0]);
+    if (outcome.allowed || second.names.count > 0)
+        *command = command_line(adviser, forecast.command, arguments);
+    else
+        *denial = outcome.why;
+    return TALLY_OK;
+}
+
 static enum tally_err advise_duty(struct adviser *adviser, struct review_duty *duty)
 {
     const struct review_duty_form *form = review_duty_form(duty->type);
@@ -340,8 +369,6 @@ static enum tally_err advise_duty(struct adviser *adviser, struct review_duty *d
                                 .options = {{form->subject_option, duty->subject}}};
     const char *arguments = region_printf(adviser->region, "--%s=%s%s", form->subject_option,
                                           duty->subject, form->required);
-    struct review_people second = {};
-    struct forecast_outcome outcome;
 
     if (duty->type == EVENT_BREAKGLASS_OPENED) {
         forecast.options[1] = (struct tally_option){"finding", "justified"};
@@ -349,19 +376,9 @@ static enum tally_err advise_duty(struct adviser *adviser, struct review_duty *d
     } else if (duty->type == EVENT_ERASURE_REQUESTED) {
         forecast.options[1] = (struct tally_option){"method", "destroyed"};
     }
-    TRY(try_own(adviser, forecast, &outcome));
-    if (outcome.is_fixable)
-        TRY(try_others(adviser, forecast,
-                       (struct candidate_step){form->completed_by, duty->subject, true}, 1,
-                       &second));
-    if (second.names.count > 0)
-        arguments =
-            region_printf(adviser->region, "%s --with=%s", arguments, second.names.items[0]);
-    if (outcome.allowed || second.names.count > 0)
-        duty->advice = command_line(adviser, form->command, arguments);
-    else
-        duty->denial = outcome.why;
-    return TALLY_OK;
+    return advise_cosigned(adviser, forecast,
+                           (struct candidate_step){form->completed_by, duty->subject, true},
+                           arguments, &duty->advice, &duty->denial);
 }
 
 static bool shows_all(const struct adviser *adviser)
@@ -399,6 +416,10 @@ static enum tally_err select_expiring(struct adviser *adviser, struct review *re
         struct request_state state = {};
         bool has_role = false;
 
+        if (item->is_superseded) {
+            if (adviser->query->all) list->items[kept++] = *item;
+            continue;
+        }
         TRY(has_role_for(adviser, EVENT_APPROVAL_REQUESTED, item->version, &has_role));
         if (!has_role && !shows_all(adviser)) continue;
         TRY(ask_request(adviser, item->version, item->environment, nullptr, &state));
@@ -408,6 +429,58 @@ static enum tally_err select_expiring(struct adviser *adviser, struct review *re
                        review_arguments(item->version, item->environment, adviser->region),
                        &item->command));
         list->items[kept++] = *item;
+    }
+    review->hidden_tasks += list->count - kept;
+    list->count = kept;
+    return TALLY_OK;
+}
+
+/* A valid scope or name needs quotes only for its wildcard. */
+static enum tally_err advise_grant(struct adviser *adviser, struct expiring_grant *grant)
+{
+    const bool is_role = grant->role != nullptr;
+    const char *name = text_last_segment(grant->principal), *denial = nullptr;
+    const struct tally_option what = {is_role ? "role" : "events",
+                                      is_role ? grant->role : grant->events};
+    struct forecast forecast = {
+        is_role ? "role grant" : "delegation grant",
+        .options = {{"principal", name}, what, {"expires", RENEWED_FOR}}};
+    const char *arguments = region_printf(adviser->region, "%s --%s=%s --expires=" RENEWED_FOR,
+                                          name, what.name, what.value);
+
+    if (grant->scope != nullptr) {
+        const char *quote = strchr(grant->scope, '*') == nullptr ? "" : "'";
+
+        forecast.options[3] = (struct tally_option){"scope", grant->scope};
+        arguments = region_printf(adviser->region, "%s --scope=%s%s%s", arguments, quote,
+                                  grant->scope, quote);
+    }
+    if (!is_role) return advise(adviser, forecast, arguments, &grant->command);
+    return advise_cosigned(adviser, forecast,
+                           (struct candidate_step){EVENT_ROLE_GRANTED, grant->principal, true},
+                           arguments, &grant->command, &denial);
+}
+
+/* A grant concerns its holder, the person responsible for that, and whoever can renew it. */
+static enum tally_err select_grants(struct adviser *adviser, struct review *review)
+{
+    struct expiring_grants *list = &review->grants;
+    const char *person = adviser->query->person;
+    size_t kept = 0, advised = 0;
+
+    for (size_t i = 0; i < list->count; i++) {
+        struct expiring_grant *grant = &list->items[i];
+        const bool is_responsible =
+            grant->responsible != nullptr && text_same(grant->responsible, person);
+        bool may_renew = is_responsible || adviser->name == nullptr;
+
+        if (grant->role != nullptr)
+            TRY(has_role_for(adviser, EVENT_ROLE_GRANTED, grant->principal, &may_renew));
+        if (may_renew && (adviser->name == nullptr || advised++ < GRANTS_ADVISED_MAX))
+            TRY(cluster_tolerate(adviser->cluster, advise_grant(adviser, grant)));
+        if (may_renew || is_responsible || shows_all(adviser) ||
+            text_same(grant->principal, person))
+            list->items[kept++] = *grant;
     }
     review->hidden_tasks += list->count - kept;
     list->count = kept;
@@ -433,5 +506,7 @@ enum tally_err review_advise(struct cluster cluster, const struct review_query *
     TRY(cluster_tolerate(cluster, advise_requests(&adviser, review)));
     TRY(cluster_tolerate(cluster, select_unlisted(&adviser, review)));
     TRY(cluster_tolerate(cluster, select_duties(&adviser, review)));
+    TRY(cluster_tolerate(cluster, select_grants(&adviser, review)));
+    review->status_command = region_printf(review->region, "tally status%s", reader.options);
     return select_expiring(&adviser, review);
 }

@@ -16,8 +16,8 @@ struct review_reader {
 };
 
 /* Sets the advice of every item. From a list, it also removes the tasks and the expiring
- * approvals about which the person can do nothing, unless the query has `all`. Errors: those of
- * the client. */
+ * approvals and grants that need nothing from the person, unless the query has `all`. Errors:
+ * those of the client. */
 TALLY_NODISCARD enum tally_err review_advise(struct cluster cluster,
                                              const struct review_query *query,
                                              struct review_reader reader, struct review *review,

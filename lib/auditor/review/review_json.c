@@ -338,8 +338,16 @@ static json_t *duty_json(const struct review_duty *duty)
 
 static json_t *expiring_json(const struct expiring_approval *approval)
 {
-    return json_pack("{s:s, s:s, s:o}", "version", approval->version, "environment",
-                     approval->environment, "expires", out_json_time(approval->expires_ms));
+    return json_pack("{s:s, s:s, s:o, s:b}", "version", approval->version, "environment",
+                     approval->environment, "expires", out_json_time(approval->expires_ms),
+                     "superseded", approval->is_superseded);
+}
+
+static json_t *grant_json(const struct expiring_grant *grant)
+{
+    return json_pack("{s:s, s:s?, s:s?, s:s?, s:o}", "principal", grant->principal, "role",
+                     grant->role, "scope", grant->scope, "events", grant->events, "expires",
+                     out_json_time(grant->expires_ms));
 }
 
 /* Adds the names of the people in `object`, and passes it on or releases it. */
@@ -372,6 +380,8 @@ enum tally_err review_json(const struct review *review, struct json_t **ret_json
         out_append(object, "others", duty_json(&review->duties[i]));
     for (size_t i = 0; i < review->expiring.count; i++)
         out_append(object, "expiring", expiring_json(&review->expiring.items[i]));
+    for (size_t i = 0; i < review->grants.count; i++)
+        out_append(object, "expiring_grants", grant_json(&review->grants.items[i]));
     out_put(object, "hidden", out_json_number(review->hidden));
     return finish_with_names(review, object, ret_json, diag);
 }

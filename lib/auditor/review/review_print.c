@@ -591,18 +591,30 @@ static void print_expiring(struct output *output, const struct expiring_approval
     out_line(output, approval->has_expired ? "expired" : "expires",
              "the approval of %s for %s, at %s%s", approval->version, approval->environment,
              OUT_TIME_MS(approval->expires_ms),
-             approval->is_requested ? "; its renewal is requested" : "");
+             approval->is_requested    ? "; its renewal is requested"
+             : approval->is_superseded ? "; a newer version is approved"
+                                       : "");
     if (approval->command != NULL) out_line(output, "  renew", "%s", approval->command);
+}
+
+static void print_grant(struct output *output, const struct expiring_grant *grant)
+{
+    out_line(output, "expires", "the %s%s %s %s%s%s, at %s",
+             grant->role == NULL ? "delegation" : "role ", text_or(grant->role, ""),
+             grant->role == NULL ? "to" : "of", grant->principal,
+             grant->scope == NULL ? "" : " for ", text_or(grant->scope, ""),
+             OUT_TIME_MS(grant->expires_ms));
+    if (grant->command != NULL) out_line(output, "  renew", "%s", grant->command);
 }
 
 /* ---- the review ---- */
 
-/* A stuck request answers a question about its version, but is not pending for anybody. */
 static bool found_nothing(const struct review_query *query, const struct review *review)
 {
-    if (review->requests_count > 0) return false;
-    if (query->version != NULL) return review->stuck_count == 0;
-    return review->duties_count + review->unlisted_count + review->expiring.count == 0;
+    if (review->requests_count + review->stuck_count > 0) return false;
+    if (query->version != NULL) return true;
+    return review->duties_count + review->unlisted_count + review->grants.count == 0 &&
+           review->expiring.count + review->expiring.must_stop == 0;
 }
 
 /* Returns "" if nothing is hidden. */
@@ -661,7 +673,8 @@ static void print_summary(struct output *output, const struct review_query *quer
     }
 }
 
-static void print_all(struct output *output, const struct review *review)
+static void print_all(struct output *output, const struct review_query *query,
+                      const struct review *review)
 {
     for (size_t i = 0; i < review->requests_count; i++) {
         const struct review_request *request = &review->requests[i];
@@ -671,6 +684,8 @@ static void print_all(struct output *output, const struct review *review)
             review_answer_print_group(output, request);
         if (request->facts != NULL)
             print_page(output, request);
+        else if (review_is_own_entry(query, request))
+            review_answer_print_unlisted(output, request);
         else
             print_brief(output, request);
     }
@@ -683,20 +698,26 @@ enum tally_err review_print(struct output *output, const struct review_query *qu
 {
     struct output with_names = output_with_names(output, review);
     const char *hidden = hidden_text(review);
+    const size_t must_stop = review->expiring.must_stop;
     const bool is_empty = found_nothing(query, review) &&
                           (others != REVIEW_OTHERS_LISTED || query->version != NULL);
 
     if (query->summarised)
         print_summary(&with_names, query, review);
     else
-        print_all(&with_names, review);
+        print_all(&with_names, query, review);
     for (size_t i = 0; i < review->unlisted_count; i++)
         review_answer_print_unlisted(&with_names, &review->unlisted[i]);
     for (size_t i = 0; i < review->expiring.count; i++)
         print_expiring(output, &review->expiring.items[i]);
+    for (size_t i = 0; i < review->grants.count; i++)
+        print_grant(&with_names, &review->grants.items[i]);
     if (is_empty) print_nothing_found(output, query, others, hidden);
     for (size_t i = 0; i < review->stuck_count; i++)
         print_stuck(&with_names, &review->stuck[i]);
+    if (must_stop > 0)
+        out_line(output, "no", "%zu serving artifact%s must stop; see: %s", must_stop,
+                 must_stop == 1 ? "" : "s", review->status_command);
     if (!is_empty && hidden[0] != '\0') out_line(output, NULL, "%s", hidden);
     return review_names_error(review->names, diag);
 }

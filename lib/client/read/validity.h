@@ -27,4 +27,12 @@ TALLY_NODISCARD enum tally_err validity_read(struct cluster cluster, enum event_
                                              struct validity_list *ret_list,
                                              struct tally_diag *diag);
 
+/* The item is valid only during the call. */
+typedef void validity_visit(void *context, const struct validity_item *item);
+/* Visits the events of all subjects that were recorded at `since_ms` or later, oldest first and
+ * in constant memory. It reads no older ones. Errors: those of history_read(). */
+TALLY_NODISCARD enum tally_err validity_each_since(struct cluster cluster, enum event_type type,
+                                                   uint64_t since_ms, validity_visit *visit,
+                                                   void *context, struct tally_diag *diag);
+
 #endif

@@ -296,8 +296,8 @@ START_TEST(stuck)
     cli_must_print(
         "nothing is pending for principal/approver; 1 other request is not waiting for you");
     cli_as("author", 0, "pending");
-    cli_must_print(
-        "nothing is pending for principal/author\nrequest    model/m/version/1 for ");
+    cli_must_print("request    model/m/version/1 for ");
+    ck_assert_ptr_null(strstr(cli_run_out, "nothing is pending"));
     cli_must_print("  stuck    the policy changed after the request was made");
     cli_must_print("  next     request again: tally request m/1 --environment=production ");
     cli_as("approver", TALLY_E_NOT_FOUND, APPROVE);

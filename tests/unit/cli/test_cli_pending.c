@@ -169,6 +169,10 @@ START_TEST(a_request_passes_from_person_to_person)
     pending_as("ops", " --key=val");
     cli_must_print("  answer   tally approve m/1 --environment=production --key=val\n");
     team_do("val", "approve m/1");
+    pending_as("ann", "");
+    ck_assert_str_eq(cli_run_out,
+                     "ready      m/1 --environment=production: needs no more approvals\n"
+                     "  next     tally promote m/1 --environment=production\n");
     pending_as("ops", "");
     cli_must_print("  next     tally promote m/1 --environment=production\n");
     pending_as("val", " m/1");
@@ -189,6 +193,16 @@ START_TEST(json_and_other_keys_lose_nothing)
     pending_as("absent", " --no-documents");
     cli_must_print("request    model/m/version/1");
     cli_must_say("warning: cannot read your key");
+    for (int i = 0; i < 2; i++) {
+        const char *file = i == 0 ? "newcomer" : "namesake";
+
+        ck_assert_msg(cli_run("keygen --name=%s --out=%s", i == 0 ? file : "ops", file) == 0,
+                      "%s", cli_run_err);
+        pending_as(file, " --no-documents");
+        cli_must_print("request    model/m/version/1");
+        must_not_print("tally approve");
+        cli_must_say("warning: your key is not enrolled for principal/");
+    }
 }
 END_TEST
 
@@ -208,17 +222,18 @@ START_TEST(an_erasure_names_its_second_signer)
 }
 END_TEST
 
-START_TEST(an_approval_is_listed_before_it_expires)
-{
-    char seen[LINE_SIZE] = "";
+/* ---- what expires ---- */
 
+/* Approves m/1, m/2 and m/3 for 100 days. */
+static void approve_three(void)
+{
     cli_run_write_text("p.yaml",
                        "name: p\nroles: [admin, author]\nenvironments: [production]\nrules:\n"
                        "  - {id: 1101, permit: asked, events: [approval.requested],\n"
                        "     clauses: [{actor_role: [author]}]}\n"
                        "  - {id: 1102, permit: rest, events: [policy.published,\n"
                        "     version.registered, stage.transitioned, deployment.started,\n"
-                       "     deployment.activated]}\n"
+                       "     deployment.activated, approval.withdrawn]}\n"
                        "  - {id: 1103, require: ends, events: [stage.transitioned],\n"
                        "     clauses: [{valid_for: 100d}]}\n");
     team_do(ADMINS, "policy publish --policy=p --file=p.yaml");
@@ -230,6 +245,13 @@ START_TEST(an_approval_is_listed_before_it_expires)
         team_register(version, folder, "");
         team_do("ops", "promote %s --environment=production", version);
     }
+}
+
+START_TEST(an_approval_is_listed_before_it_expires)
+{
+    char seen[LINE_SIZE] = "";
+
+    approve_three();
     team_deploy("m/1", "v1");
     pending_as("ann", "");
     must_not_print("expires");
@@ -240,7 +262,7 @@ START_TEST(an_approval_is_listed_before_it_expires)
     must_not_print("version/2"); /* it neither serves nor is the newest */
     advice_must_be_allowed("ann", "", seen);
     pending_as("oda", "");
-    cli_must_print("nothing is pending for principal/oda; 2 other items");
+    cli_must_print("nothing is pending for principal/oda; 3 other items");
     pending_as("oda", " --all");
     cli_must_print("expires    the approval of model/m/version/3");
     must_not_print("tally request");
@@ -249,6 +271,74 @@ START_TEST(an_approval_is_listed_before_it_expires)
     team_do("ann", "request m/1 --environment=production");
     pending_as("ann", "");
     cli_must_print("; its renewal is requested\n");
+}
+END_TEST
+
+START_TEST(no_expiry_is_lost_behind_another_approval)
+{
+    static const char *const later[] = {"promote m/1", "withdraw m/3 --approval"};
+    static const char *const listed[] = {"request m/3 ", "request m/2 "};
+
+    approve_three();
+    team_wait(50 * TEAM_DAY_MS);
+    team_do("ops", "%s --environment=production", later[_i]);
+    team_wait(30 * TEAM_DAY_MS);
+    team_adapter("v4", 4, "");
+    team_register("m/4", "v4", "");
+    pending_as("ann", "");
+    cli_must_print(listed[_i]);
+    cli_must_print("1 other item is not waiting for you");
+    pending_as("ann", " --all");
+    cli_must_print("the approval of model/m/version/2 ");
+    cli_must_print("; a newer version is approved\n");
+    pending_as("ann", " --json");
+    cli_must_print("\"model/m/version/2\"");
+}
+END_TEST
+
+START_TEST(what_serves_without_an_approval_is_never_all_clear)
+{
+    approve_three();
+    team_deploy("m/1", "v1");
+    team_wait(400 * TEAM_DAY_MS);
+    team_adapter("v4", 4, "");
+    team_register("m/4", "v4", "");
+    pending_as("ann", "");
+    cli_must_print("expired    the approval of model/m/version/1 ");
+    must_not_print("version/3");
+    pending_as("oda", "");
+    cli_must_print("1 serving artifact must stop; see: tally status\n");
+    must_not_print("nothing is pending");
+}
+END_TEST
+
+START_TEST(roles_and_delegations_are_listed_before_they_expire)
+{
+    char seen[LINE_SIZE] = "";
+
+    ck_assert_int_eq(cli_run("keygen --name=ci --out=ci"), 0);
+    team_do(ADMINS, "principal register ci --kind=service");
+    team_do(ADMINS, "key enrol --principal=ci --public-key=ci.pub");
+    team_do(ADMINS, "principal update ci --responsible=ann");
+    team_do("ann", "delegation grant ci --scope=model/m --events=train --expires=7d");
+    team_do(ADMINS, "role grant eve --role=author --scope=model/m --expires=10d");
+    team_do(ADMINS, "role grant eli --role=author --expires=30d");
+    pending_as("ann", "");
+    cli_must_print("expires    the delegation to principal/ci for model/m, at ");
+    advice_must_be_allowed("ann", "", seen);
+    pending_as("eve", "");
+    cli_must_print("expires    the role author of principal/eve for model/m, at ");
+    must_not_print("tally role");
+    pending_as("admin", "");
+    must_not_print("principal/eli");
+    advice_must_be_allowed("admin", "", seen);
+    ck_assert_str_eq(seen, " delegation role");
+    pending_as("ops", "");
+    cli_must_print("nothing is pending for principal/ops; 2 other items");
+    team_do("ann", "delegation grant ci --scope=model/m --events=train --expires=90d");
+    pending_as("ann", " --json");
+    cli_must_print("\"role\": \"author\"");
+    must_not_print("principal/ci");
 }
 END_TEST
 
@@ -280,6 +370,28 @@ START_TEST(a_first_review_folds_the_tensors_and_no_prompt)
 }
 END_TEST
 
+START_TEST(a_later_review_shows_every_change_of_a_prompt)
+{
+    for (unsigned version = 1; version <= 2; version++) {
+        char prompt[8192], *at = prompt;
+
+        for (int line = 1; line <= 200; line++)
+            at +=
+                sprintf(at, "Rule %d: %s-%d\n", line, version == 1 ? "never" : "always", line);
+        team_adapter(version == 1 ? "a" : "b", version, "");
+        cli_run_write_text(version == 1 ? "a/system_prompt.txt" : "b/system_prompt.txt",
+                           prompt);
+    }
+    team_register("m/1", "a", "--documents=store");
+    team_approve("m/1");
+    team_register("m/2", "b", "--documents=store");
+    team_do("ann", "request m/2 --environment=production");
+    pending_as("val", " --documents=store");
+    cli_must_print("always-100");
+    cli_must_print("always-200");
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli pending");
@@ -292,7 +404,11 @@ static Suite *make_suite(void)
     tcase_add_test(all, json_and_other_keys_lose_nothing);
     tcase_add_test(all, an_erasure_names_its_second_signer);
     tcase_add_test(all, an_approval_is_listed_before_it_expires);
+    tcase_add_loop_test(all, no_expiry_is_lost_behind_another_approval, 0, 2);
+    tcase_add_test(all, what_serves_without_an_approval_is_never_all_clear);
+    tcase_add_test(all, roles_and_delegations_are_listed_before_they_expire);
     tcase_add_loop_test(all, a_first_review_folds_the_tensors_and_no_prompt, 0, 2);
+    tcase_add_test(all, a_later_review_shows_every_change_of_a_prompt);
     suite_add_tcase(suite, all);
     return suite;
 }

@@ -10,6 +10,7 @@
 #include "auditor/review/review_print.h"
 #include "base/os/setting.h"
 #include "base/scoped.h"
+#include "base/text/out_values.h"
 #include "client/documents/documents_client.h"
 #include "client/workflow/workflow.h"
 #include "command/everyday/pending_signatures.h"
@@ -18,6 +19,7 @@
 #include "command/shell_word.h"
 #include "command/subjects/known.h"
 #include "crypto/keys/job_key.h"
+#include "crypto/pubkey.h"
 
 /* ---- a decided review ---- */
 
@@ -111,19 +113,54 @@ struct asking {
     struct review_reader reader;
 };
 
-/* The expiring approvals are read first, so that one rehearsal finds the reads of both. */
-static enum tally_err read_review(struct cli *cli, const struct asking *asking,
+static bool is_enrolled(const struct staff *staff, const struct tally_signer *signer)
+{
+    const struct staff_principal *owner = MAP_GET(&staff->principals, signer->name);
+    struct tally_hash id;
+
+    pubkey_id(pubkey_unwrap(signer->public_key), &id);
+    return owner != NULL && MAP_GET(&owner->keys, OUT_HEX(id.bytes)) != NULL;
+}
+
+/* The name in a key file proves nothing, and nothing waits for an unknown name. */
+static void check_identity(struct cli *cli, const struct staff *staff, struct asking *asking)
+{
+    const struct tally_signer *signer = asking->reader.signer;
+
+    /* A rehearsal may not have read the staff yet. */
+    if (signer == NULL || staff->principals.map.count == 0 || is_enrolled(staff, signer))
+        return;
+    const bool lists_all = !cli_flag(cli, "json");
+
+    cli_note(cli, "warning: your key is not enrolled for %s%s", asking->query.person,
+             lists_all ? ", so this lists everybody's items" : "");
+    if (!lists_all) return;
+    asking->query.person = "";
+    asking->reader.signer = NULL;
+    asking->reader.cannot_sign = true;
+}
+
+/* Whatever expires is read first, so that one rehearsal finds the reads of all parts. */
+static enum tally_err read_review(struct cli *cli, struct asking *asking,
                                   struct review **ret_review, struct tally_diag *diag)
 {
+    const struct cluster cluster = cli->cluster;
     const struct review_query *query = &asking->query;
     struct expiring_approvals expiring = {};
+    struct expiring_grants grants = {};
+    struct staff staff = {};
 
-    if (query->version == NULL)
-        TRY(cluster_tolerate(cli->cluster,
-                             expiring_approvals_read(cli->cluster, query->environment,
-                                                     cli->region, &expiring, diag)));
-    TRY(review_read(cli->cluster.client, query, ret_review, diag));
+    if (query->version == NULL || asking->reader.signer != NULL)
+        TRY(cluster_tolerate(cluster, staff_read(cluster, cli->region, &staff, diag)));
+    check_identity(cli, &staff, asking);
+    if (query->version == NULL) {
+        TRY(cluster_tolerate(cluster, expiring_grants_read(cluster, &staff, &grants, diag)));
+        TRY(cluster_tolerate(cluster, expiring_approvals_read(cluster, query->environment,
+                                                              cli->region, &expiring, diag)));
+    }
+    TRY(review_read(cluster.client, query, ret_review, diag));
     (*ret_review)->expiring = expiring;
+    (*ret_review)->grants = grants;
     if (cli_flag(cli, "json")) return TALLY_OK;
     const enum tally_err err =
         review_advise(cli->cluster, query, asking->reader, *ret_review, diag);
@@ -135,13 +172,13 @@ static enum tally_err read_review(struct cli *cli, const struct asking *asking,
 /* A rehearsal prints too once it has the whole review, because that looks up the names. */
 static enum tally_err print_pending(struct cli *cli, const void *context, bool is_rehearsal)
 {
-    const struct asking *asking = context;
-    const struct review_query *query = &asking->query;
+    struct asking asking = *(const struct asking *)context;
+    const struct review_query *query = &asking.query;
     const bool as_json = cli_flag(cli, "json");
     struct tally_diag diag = {""};
     struct review *review = NULL;
     struct json_t *json = NULL;
-    enum tally_err err = read_review(cli, asking, &review, &diag);
+    enum tally_err err = read_review(cli, &asking, &review, &diag);
 
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     const char *note = NULL;
@@ -255,7 +292,7 @@ static const struct cli_option options[] = {
     OPTION_TEXT("version", "MODEL/VERSION",
                 "show the review page of each open request for this version"),
     OPTION_TEXT("environment", "NAME", "show only the requests for this environment"),
-    OPTION_FLAG("all", "also show the requests, tasks and expiring approvals of other people"),
+    OPTION_FLAG("all", "also show the requests, tasks and expiries that need nothing from you"),
     OPTION_FLAG("full", "print every line of a review, as --verbose does"),
     OPTION_FLAG("decided", "show the version's review as it was at its last promotion, "
                            "rejection or withdrawn request, and what has happened since"),
@@ -279,17 +316,19 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_pending = {
     .name = "pending",
     CLI_OPTIONS(options),
-    .summary = "list what waits for you, and the approvals that expire soon",
+    .summary = "list what waits for you, and what expires soon",
     .description =
         "The command lists your tasks: events to sign, requests to review or to promote, "
-        "emergencies to review, erasures that are due, and approvals that expire soon, with "
-        "the command that renews each. It also says for whom your own requests wait. It "
+        "emergencies to review, erasures that are due, and approvals, roles and delegations "
+        "that expire soon, with the command that renews each. It also says for whom your own "
+        "requests wait. It "
         "advises a command only if the ledger allows it for your key in a dry run.\n\n"
         "The key of your context, $TALLY_KEY or --key says who you are. Without a key, or with "
         "--all, the list has everybody's requests. --json has everybody's items unless you "
         "give --key or --principal.\n\n"
         "An approval is listed in the last quarter of its lifetime, and at most 45 days before "
-        "its expiry, if its version serves or is the model's newest in that environment.\n\n"
+        "its expiry. It needs --all if its version does not serve and a newer one is "
+        "approved. A role or a delegation is listed in its last 14 days.\n\n"
         "With a version, or if only one request is listed, the command prints the review "
         "page, which docs/reference/review.md describes. The page begins with what the request "
         "lacks, its warnings, its reason and its metrics. --verbose unfolds the details, and "
