@@ -453,7 +453,7 @@ def a_restore_keeps_what_still_waits():
         reported = post(client, file, report={"content": base64.b64encode(text).decode()})
         completed = post(client, note("completed"))
         several = post(client, batch("restored")[0].read_bytes())
-        saved = tally("snapshot save snapshot --server-config=server.yaml --allow-missing-documents").out
+        saved = tally("snapshot save snapshot --server-config=server.yaml --allow-missing-documents --verbose").out
         for page in saved, tally("snapshot status snapshot").out:
             check("role.granted of principal/restored" in page and "version.revoked of model/scorer" in page, page)
         shown = tally("snapshot status snapshot --json").json()["waiting"]
