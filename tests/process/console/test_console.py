@@ -402,7 +402,7 @@ def folded_replicas(reader: Reader, cluster: Cluster) -> None:
     piped = run("tally", "status")
     counts = "scorer 1 and 1 unregistered artifact at north and behind the alias champion"
     check(head[1] == "must stop  " + counts and done.returncode == piped.status != 0, f"at a terminal: {head}")
-    check(piped.out.count("at replica pod-") == 4, "a pipe lacks rows: " + piped.out)
+    check("pod-0, pod-1, pod-2, pod-3" in piped.out, "a pipe lacks rows: " + piped.out)
 
 
 def erased_name(reader: Reader, cluster: Cluster) -> None:

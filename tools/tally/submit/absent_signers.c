@@ -151,7 +151,7 @@ static const char *describe_file(const struct submit *submit, const struct batch
         "This command leaves only a file, which 'tally pending' does not list; give it to each "
         "signer%s.",
         file->count == 1
-            ? ""
+            ? ", who can use a passkey on the console's co-signing page"
             : region_printf(file->region,
                             ", put the signed file back at %s, and repeat the command",
                             shell_word(file->region, path)));
@@ -167,7 +167,7 @@ static void tell_details(const struct submit *submit, const struct batch_file *f
             "signature records it, even if you delete its .pending file; 'tally sign "
             "HASH --withdraw' takes it off the server",
             OUT_TIME_MS(file->events[0].claimed_time_ms + SIGNATURE_REQUEST_LIFE_MS));
-    if (file->count == 1)
+    if (file->count == 1 && submit->on_server)
         output_routine(submit->output, "a passkey signs %s",
                        by_hash ? "on the console's overview"
                                : "the file on the console's co-signing page");
