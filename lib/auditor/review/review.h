@@ -243,7 +243,7 @@ struct review {
     size_t unlisted_count;
     struct expiring_approvals expiring; /* empty unless the caller sets it */
     struct expiring_grants grants;      /* likewise */
-    const char *status_command;         /* review_advise() sets it */
+    const char *status_command;         /* the caller sets it with `expiring` */
     size_t hidden_tasks;        /* duties and expiries that need nothing from the person */
     struct review_names *names; /* NULL unless the query is `with_documents` */
     struct region *region;      /* holds the review */

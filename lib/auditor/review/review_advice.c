@@ -507,6 +507,5 @@ enum tally_err review_advise(struct cluster cluster, const struct review_query *
     TRY(cluster_tolerate(cluster, select_unlisted(&adviser, review)));
     TRY(cluster_tolerate(cluster, select_duties(&adviser, review)));
     TRY(cluster_tolerate(cluster, select_grants(&adviser, review)));
-    review->status_command = region_printf(review->region, "tally status%s", reader.options);
     return select_expiring(&adviser, review);
 }

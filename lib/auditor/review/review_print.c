@@ -614,7 +614,7 @@ static bool found_nothing(const struct review_query *query, const struct review 
     if (review->requests_count + review->stuck_count > 0) return false;
     if (query->version != NULL) return true;
     return review->duties_count + review->unlisted_count + review->grants.count == 0 &&
-           review->expiring.count + review->expiring.must_stop == 0;
+           review->expiring.count == 0;
 }
 
 /* Returns "" if nothing is hidden. */
@@ -630,11 +630,11 @@ static const char *hidden_text(const struct review *review)
 }
 
 static void print_nothing_found(struct output *output, const struct review_query *query,
-                                enum review_others others, const char *hidden)
+                                bool is_all_clear, const char *hidden)
 {
     if (query->version == NULL)
         out_line(output, NULL, "%s is pending for %s%s%s",
-                 others == REVIEW_OTHERS_UNKNOWN ? "no approval request or task" : "nothing",
+                 is_all_clear ? "nothing" : "no approval request or task",
                  text_or(query->person, "anyone"), hidden[0] == '\0' ? "" : "; ", hidden);
     else if (query->environment == NULL)
         out_line(output, NULL, "%s has no open request", query->version);
@@ -712,7 +712,9 @@ enum tally_err review_print(struct output *output, const struct review_query *qu
         print_expiring(output, &review->expiring.items[i]);
     for (size_t i = 0; i < review->grants.count; i++)
         print_grant(&with_names, &review->grants.items[i]);
-    if (is_empty) print_nothing_found(output, query, others, hidden);
+    if (is_empty)
+        print_nothing_found(output, query, others != REVIEW_OTHERS_UNKNOWN && must_stop == 0,
+                            hidden);
     for (size_t i = 0; i < review->stuck_count; i++)
         print_stuck(&with_names, &review->stuck[i]);
     if (must_stop > 0)

@@ -306,7 +306,7 @@ START_TEST(what_serves_without_an_approval_is_never_all_clear)
     pending_as("ann", "");
     cli_must_print("expired    the approval of model/m/version/1 ");
     must_not_print("version/3");
-    pending_as("oda", "");
+    pending_as("oda", " --documents=store");
     cli_must_print("1 serving artifact must stop; see: tally status\n");
     must_not_print("nothing is pending");
 }

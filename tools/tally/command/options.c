@@ -106,7 +106,8 @@ enum tally_err options_connect(struct cli *cli, bool fresh)
     return cluster_open(cli->output, &options, fresh, &cli->cluster.client);
 }
 
-const char *options_repeat_connection(struct cli *cli, const char *command)
+/* The last of the options is left out unless `with_documents`. */
+static const char *repeat_options(struct cli *cli, const char *command, bool with_documents)
 {
     static const char *const options[][2] = {{"cluster", "TALLY_CLUSTER"},
                                              {"trust", "TALLY_TRUST"},
@@ -118,7 +119,7 @@ const char *options_repeat_connection(struct cli *cli, const char *command)
     if (cli->context_option != NULL)
         command = region_printf(cli->region, "%s --context=%s", command,
                                 shell_word(cli->region, cli->context_option));
-    for (size_t i = 0; i < COUNT(options); i++) {
+    for (size_t i = 0; i < COUNT(options) - !with_documents; i++) {
         const char *value = cli_text_if_any(cli, options[i][0]);
 
         /* The trust file is the default of --ca, and may have supplied the address. */
@@ -128,6 +129,16 @@ const char *options_repeat_connection(struct cli *cli, const char *command)
                                     shell_word(cli->region, value));
     }
     return command;
+}
+
+const char *options_repeat_connection(struct cli *cli, const char *command)
+{
+    return repeat_options(cli, command, true);
+}
+
+const char *options_repeat_cluster(struct cli *cli, const char *command)
+{
+    return repeat_options(cli, command, false);
 }
 
 void options_disconnect(struct cli *cli)

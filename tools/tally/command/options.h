@@ -41,6 +41,8 @@ TALLY_NODISCARD enum tally_err options_connect(struct cli *cli, bool fresh);
 /* Returns `command` with those of this command's options for the nodes and the server that no
  * variable supplies, for the same user to run next. */
 const char *options_repeat_connection(struct cli *cli, const char *command);
+/* The same for a command that reads no documents. */
+const char *options_repeat_cluster(struct cli *cli, const char *command);
 /* Closes that connection before the command ends. */
 void options_disconnect(struct cli *cli);
 

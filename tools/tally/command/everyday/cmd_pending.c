@@ -161,6 +161,7 @@ static enum tally_err read_review(struct cli *cli, struct asking *asking,
     TRY(review_read(cluster.client, query, ret_review, diag));
     (*ret_review)->expiring = expiring;
     (*ret_review)->grants = grants;
+    (*ret_review)->status_command = options_repeat_cluster(cli, "tally status");
     if (cli_flag(cli, "json")) return TALLY_OK;
     const enum tally_err err =
         review_advise(cli->cluster, query, asking->reader, *ret_review, diag);
