@@ -405,6 +405,10 @@ void denial_tell(struct output *output, struct tally_client *client,
         output_note(output, "%s: %s", i == 0 ? "denied" : "also", account.reasons.items[i]);
     for (size_t i = 0; i < account.remedies.count; i++)
         output_note(output, "next: %s", account.remedies.items[i]);
-    print_rules(output, &account);
+    /* A version that is already approved lacks nothing that a rule's name would explain. */
+    const bool is_only_late = account.is_overtaken && account.reasons.count == 1;
+
+    if (!is_only_late || denial->outcome->index > 0 || output->verbose)
+        print_rules(output, &account);
     region_close(region);
 }

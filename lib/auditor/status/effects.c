@@ -94,6 +94,13 @@ static void print_unseen(struct output *output, const json_t *effects)
         out_line(output, "", "Stops %lld more that may be running unseen.", total - shown);
 }
 
+/* The new no then says all that has changed. */
+static bool ends_plain_yes(const json_t *before, const json_t *after)
+{
+    return out_true_in(before, "may_run") && !out_true_in(after, "may_run") &&
+           json_array_size(json_object_get(before, "warnings")) == 0;
+}
+
 void effects_print(struct output *output, const json_t *effects)
 {
     const json_t *items = json_object_get(effects, "items");
@@ -114,13 +121,15 @@ void effects_print(struct output *output, const json_t *effects)
     JSON_EACH (items, effect) {
         const char *from = out_text_or_null(effect, "from");
         const char *confirmed = out_text_or_null(effect, "last_confirmed");
+        const json_t *before = json_object_get(effect, "before");
         const json_t *after = json_object_get(effect, "after");
 
         serving_print_json(output, out_text_in(effect, "effect"), effect);
         if (confirmed != NULL) out_line(output, "", "last confirmed %s", confirmed);
         if (!json_is_object(after)) continue;
         if (from != NULL) out_line(output, "", "when the policy takes effect, at %s", from);
-        effects_print_answer(output, "before:", json_object_get(effect, "before"));
+        if (output->verbose || !ends_plain_yes(before, after))
+            effects_print_answer(output, "before:", before);
         effects_print_answer(output, "after: ", after);
     }
     if (total > json_array_size(items))

@@ -319,7 +319,7 @@ START_TEST(every_signer_sees_the_effects)
 
     open_ledger(LEVEL_NEWEST);
     cli_as("approver", TALLY_E_SIGNERS, REVOKE " --with=author.pub --out=r");
-    cli_must_print(revoked);
+    cli_must_print("environment/production\n           after:  no: ");
     cli_serving_ask(0, "sign r.pending --dry-run");
     cli_must_print(later);
     cli_serving_ask(TALLY_E_SIGNERS, "append r.pending --out=r");

@@ -295,7 +295,47 @@ START_TEST(a_second_vote_counts_once)
     team_do("val", "approve m/1");
     ck_assert_ptr_null(strstr(cli_run_err, "already voted"));
     team_do("val", "approve m/1");
-    cli_must_say("you have already voted for this request, and each person counts once");
+    cli_must_say("this adds no vote, because you have already voted for this request");
+    team_close();
+}
+END_TEST
+
+START_TEST(a_second_promotion_blames_no_rule)
+{
+    open_with_version(LEVEL_NEWEST);
+    team_approve("m/1");
+    cli_as("ann", TALLY_E_DENIED, "promote m/1 --environment=production");
+    cli_must_say("is already approved");
+    ck_assert_msg(strstr(cli_run_err, "failed rules") == NULL, "%s", cli_run_err);
+    team_close();
+}
+END_TEST
+
+START_TEST(a_repeated_quarantine_is_recorded_and_says_so)
+{
+    open_with_version(LEVEL_NEWEST);
+    team_do("rob", "quarantine m/1 --cause=safety");
+    team_do("ria", "quarantine m/1 --cause=privacy");
+    team_do("ria", "quarantine m/1 --cause=safety");
+    ck_assert_ptr_null(strstr(cli_run_out, "repeats"));
+    team_do("ria", "quarantine m/1 --cause=safety");
+    cli_must_print("This repeats the quarantine for safety by principal/ria at ");
+    cli_must_print(": allowed\n");
+    team_do("ria", "dataset quarantine d --cause=privacy");
+    team_do("ria", "dataset quarantine d --cause=privacy");
+    cli_must_print("This repeats ");
+    team_do("ria+rob", "dataset release d --comment=Reviewed.");
+    team_do("ria", "dataset quarantine d --cause=privacy");
+    ck_assert_ptr_null(strstr(cli_run_out, "repeats"));
+    team_close();
+}
+END_TEST
+
+START_TEST(a_retracted_version_is_not_called_retired)
+{
+    open_with_version(LEVEL_NEWEST);
+    team_do("ria+rob", "retract m/1 --comment=Mistaken.");
+    cli_must_print("because its registration is retracted.");
     team_close();
 }
 END_TEST
@@ -340,6 +380,9 @@ int main(void)
     tcase_add_test(all, only_a_confirmed_record_is_announced);
     tcase_add_test(all, the_effects_of_an_unconfirmed_stop_are_only_expected);
     tcase_add_test(all, a_second_vote_counts_once);
+    tcase_add_test(all, a_second_promotion_blames_no_rule);
+    tcase_add_test(all, a_repeated_quarantine_is_recorded_and_says_so);
+    tcase_add_test(all, a_retracted_version_is_not_called_retired);
     tcase_add_test(all, a_revoked_artifact_is_not_sent_to_a_new_registration);
     tcase_add_test(all, a_list_counts_its_recorded_rows);
     suite_add_tcase(suite, all);

@@ -10,9 +10,14 @@
 #include "base/text/text.h"
 #include "client/read/catalog.h"
 #include "client/read/history.h"
+#include "client/workflow/defaults/open_stops.h"
+#include "formats/event/outcome.h"
 #include "submit/event_phrase.h"
 
 enum { WAIT_MS = 2000, SUMMARY_SIZE = 2048 };
+
+/* This cause takes the place of its reason, which is "retired". */
+#define RETRACTED "registration_retracted"
 
 /* Which answers about its version an event reports. Each kind includes the earlier ones. */
 enum reported {
@@ -58,6 +63,7 @@ static const struct cause_row {
     {"data_withdrawn", .text = "it depends on withdrawn data"},
     {"evaluation_failed", .text = "a failed result applies to it"},
     {"retired", .text = "it is retired"},
+    {RETRACTED, .text = "its registration is retracted"},
     {"rolled_back", "it was rolled back for safety or fairness", true},
     {"model_archived", .text = "its model is archived"},
     {"approval_expired", "its approval has expired", true},
@@ -188,11 +194,12 @@ static bool read_answer(struct inquiry *inquiry, const char *environment)
     if (!has_time(inquiry) ||
         cluster.calls->answer(cluster.client, &question, &answer, &diag) != TALLY_OK)
         return false;
-    struct answer_group *group = group_of(inquiry, answer->reason);
+    const char *reason = text_same(answer->cause.kind, RETRACTED) ? RETRACTED : answer->reason;
+    struct answer_group *group = group_of(inquiry, reason);
 
     if (group == NULL) {
         group = REGION_PUSH(inquiry->region, inquiry->groups, inquiry->groups_count);
-        group->reason = region_strdup(inquiry->region, answer->reason);
+        group->reason = region_strdup(inquiry->region, reason);
         group->environments = environment;
     } else {
         group->environments =
@@ -307,6 +314,16 @@ static const char *add_state(struct text *text, struct inquiry *inquiry, const c
     return region_printf(region, "see what an approval needs: tally show %s", version);
 }
 
+/* The search follows the record, so that it cannot delay the stop. */
+static void add_repetition(struct text *text, const struct inquiry *inquiry, uint64_t index)
+{
+    if (!event_quarantines(inquiry->event) || !has_time(inquiry)) return;
+    const char *earlier = open_stops_repeated(inquiry->cluster, inquiry->event, index,
+                                              region_arena(inquiry->region));
+
+    if (earlier != NULL) text_put(text, " This repeats %s.", earlier);
+}
+
 /* ---- summaries ---- */
 
 struct summary summary_of_record(struct cluster cluster, const struct event *event,
@@ -326,6 +343,7 @@ struct summary summary_of_record(struct cluster cluster, const struct event *eve
     else
         text_put(&text, "%c%s.", toupper((unsigned char)phrase.past[0]), phrase.past + 1);
     summary.next = add_state(&text, &inquiry, next != NULL ? next : phrase.next);
+    add_repetition(&text, &inquiry, outcome->index);
     if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK) summary.restored = inquiry.referents.live;
     inquiry_end(&inquiry);
     return summary;

@@ -494,9 +494,8 @@ enum tally_err find_approved(struct workflow_run *run)
     if (err != TALLY_OK) return err;
     for (size_t i = 0; i < row->votes_count; i++)
         if (row->votes[i].lost[0] == '\0' && find_is_signer(run, row->votes[i].by))
-            context_note(
-                run->context,
-                "you have already voted for this request, and each person counts once");
+            context_note(run->context,
+                         "this adds no vote, because you have already voted for this request");
     suggest_next_step(run, row, row->votes_missing_then);
     return TALLY_OK;
 }

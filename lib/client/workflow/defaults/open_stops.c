@@ -235,3 +235,31 @@ struct json_t *open_stops_warnings(struct cluster cluster, const struct event *e
         tell_suspensions(&stops, ending, warnings);
     return warnings;
 }
+
+const char *open_stops_repeated(struct cluster cluster, const struct event *quarantine,
+                                uint64_t index, struct arena *arena)
+{
+    const enum event_type release =
+        quarantine->type == EVENT_VERSION_QUARANTINED   ? EVENT_VERSION_RELEASED
+        : quarantine->type == EVENT_DATASET_QUARANTINED ? EVENT_DATASET_RELEASED
+                                                        : quarantine->type;
+    const struct history_search search = {
+        quarantine->subject,
+        .types = SEARCH_TYPES(EVENT_CORRECTION_RECORDED, release, quarantine->type),
+        .to = index};
+    struct stops stops = {cluster, .arena = arena};
+
+    if (search_add(cluster, &search, SEARCH_ALL, arena, &stops.history, nullptr,
+                   &(struct tally_diag){""}) != TALLY_OK)
+        return nullptr;
+    /* Only the newest one counts, because a repetition can replace the earlier ones. */
+    for (uint32_t i = stops.history.count; i-- > 0;) {
+        const struct history_event *item = &stops.history.events[i];
+
+        if (event_quarantines(&item->event) &&
+            have_same_actor_and_cause(&item->event, quarantine))
+            return find_has_ended(&stops.history, &item->event) ? nullptr
+                                                                : describe(&stops, item);
+    }
+    return nullptr;
+}

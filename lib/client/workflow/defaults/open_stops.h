@@ -18,5 +18,9 @@ bool open_stops_apply(const struct event *event);
 /* Returns a JSON array with a sentence about each stop that such an event ends or leaves in
  * force. The caller releases it. A failed request gives a sentence too. */
 struct json_t *open_stops_warnings(struct cluster cluster, const struct event *ending);
+/* Describes an open quarantine of the same actor and cause that precedes this one, which is the
+ * record `index`. Returns NULL if there is none, or if a request fails. */
+const char *open_stops_repeated(struct cluster cluster, const struct event *quarantine,
+                                uint64_t index, struct arena *arena);
 
 #endif
