@@ -110,7 +110,8 @@ void out_table(struct output *output, const char *label, struct json_t *rows)
         struct text text = text_begin(line, sizeof line);
 
         for (size_t i = 0; i < min_u64(json_array_size(row), COUNT(widths)); i++)
-            put_cell(&text, json_array_get(row, i), widths[i]);
+            put_cell(&text, json_array_get(row, i),
+                     i + 1 < json_array_size(row) ? widths[i] : 0);
         out_line(output, row_at == 0 || label == NULL ? label : "", "%s",
                  json_is_string(row) ? json_string_value(row) : line);
     }

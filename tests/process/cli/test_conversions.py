@@ -275,6 +275,7 @@ def undeclared_forms():
     items = left_running("dataset withdraw --key=alice --dataset=chat --scope=part")
     check(relations(items) == {"d/1-gguf": "likely"}, items)
     items = left_running("base status --key=alice --with=bob --base=big-7b --status=revoked")
+    tally("log base/big-7b", says=": allowed; status: revoked")
     check(relations(items) == dict.fromkeys(["d/1-gguf", "base/big-7b.q4_k_m", "base/other-name"], "likely"), items)
     told = tally(items["base/big-7b.q4_k_m"]["command"].removeprefix("tally "), "--key=alice", "--with=bob")
     check("to stop it" not in told.text, "a revoked base is named")

@@ -213,6 +213,18 @@ START_TEST(show_takes_any_subject_or_a_unique_name)
 }
 END_TEST
 
+START_TEST(a_state_is_marked_as_unverified)
+{
+    static const char *const commands[] = {"list",        "list m",       "principal list",
+                                           "base list",   "dataset list", "endpoint list",
+                                           "show base/b", "show ann",     "show model/m"};
+
+    team_adapter("one", 1, "");
+    team_register("m/1", "one", "");
+    for (size_t i = 0; i < COUNT(commands); i++) prints(commands[i], "(unverified)");
+}
+END_TEST
+
 START_TEST(show_lists_every_open_quarantine)
 {
     team_adapter("one", 1, "");
@@ -256,6 +268,7 @@ int main(void)
     tcase_add_test(all, a_data_set_is_withdrawn_only_from_its_date);
     tcase_add_test(all, endpoints_environments_and_incidents_have_their_state);
     tcase_add_test(all, show_takes_any_subject_or_a_unique_name);
+    tcase_add_test(all, a_state_is_marked_as_unverified);
     tcase_add_test(all, show_lists_every_open_quarantine);
     tcase_add_test(all, status_has_one_line_for_an_artifact_and_its_replicas);
     suite_add_tcase(suite, all);

@@ -188,7 +188,7 @@ START_TEST(a_rollback_passes_other_models_in_linear_time)
     team_do("ops", "deploy rollback --endpoint=e --cause=health");
     ck_assert_uint_lt(ledger_cluster.records_read, UINT64_C(5) * OTHERS);
     ask("status");
-    cli_must_print("model/m/version/4");
+    cli_must_print(" m/4 ");
     cli_people_close();
 }
 END_TEST

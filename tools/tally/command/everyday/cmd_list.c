@@ -84,12 +84,13 @@ static json_t *state_cell(const struct catalog_state *state)
     return json_string(text_same(word, "not_approved") ? "-" : word);
 }
 
-/* Returns a table for out_table() whose only row has these headings, which it releases, and the
- * names of the environments. */
+/* Returns a table for out_table() whose only row has these headings, which it releases, the
+ * names of the environments, and a mark that applies to their states. */
 static json_t *begin_table(json_t *headings, const struct catalog *catalog)
 {
     for (size_t i = 0; i < catalog->environments.count; i++)
         out_push(headings, json_string(catalog->environments.items[i]));
+    out_push(headings, json_string("(unverified)"));
     return json_pack("[o]", headings);
 }
 

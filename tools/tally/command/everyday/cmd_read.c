@@ -27,6 +27,7 @@
 #include "command/options.h"
 #include "command/subjects/known.h"
 #include "formats/event/event_types.h"
+#include "formats/event/event_values.h"
 #include "formats/record/record.h"
 #include "formats/record/record_json.h"
 #include "governance/rule_table/rules.h"
@@ -119,6 +120,13 @@ static void print_service(struct record_reader *reader, const struct record *rec
     }
 }
 
+static void print_status(struct record_reader *reader, const struct event *event)
+{
+    const char *status = event_value_text(event->bytes, "status", reader->arena);
+
+    if (status != NULL) cli_printf(reader->cli, "; status: %s", status);
+}
+
 /* Prints the record's index, time and content on one line. */
 static enum tally_err print_line(struct record_reader *reader, struct bytes bytes)
 {
@@ -153,6 +161,8 @@ static enum tally_err print_line(struct record_reader *reader, struct bytes byte
     }
     cli_printf(cli, ": %s", denial_recorded(&reader->names, record, decision, sizeof decision));
     print_service(reader, record, event);
+    if (event->type == EVENT_BASE_MODEL_STATUS && record->event.decision.allowed)
+        print_status(reader, event);
     if (event->type == EVENT_POLICY_PUBLISHED && record->event.decision.allowed)
         cli_printf(cli, "; see 'tally policy explain --version=%llu'",
                    (unsigned long long)event->policy_published.version);

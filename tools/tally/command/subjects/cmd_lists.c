@@ -19,7 +19,8 @@ static json_t *headings_of(const struct listing_kind *kind, struct region *regio
         char *heading = region_strdup(region, kind->columns[i]);
 
         for (char *c = heading; *c != '\0'; c++) *c = (char)toupper((unsigned char)*c);
-        out_push(headings, json_string(heading));
+        out_pushf(headings, "%s%s", heading,
+                  text_same(heading, "STATE") ? " (unverified)" : "");
     }
     return headings;
 }

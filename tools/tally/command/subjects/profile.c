@@ -253,8 +253,12 @@ void profile_close(struct profile *profile)
 void profile_print_facts(struct cli *cli, const struct profile *profile)
 {
     cli_line(cli, "subject", "%s", profile->subject);
-    for (size_t i = 0; i < profile->facts_count; i++)
-        cli_line(cli, profile->facts[i].label, "%s", profile->facts[i].text);
+    for (size_t i = 0; i < profile->facts_count; i++) {
+        const struct profile_fact *fact = &profile->facts[i];
+
+        cli_line(cli, fact->label, "%s%s", fact->text,
+                 text_same(fact->label, "state") ? " (unverified)" : "");
+    }
 }
 
 void profile_print_records(struct cli *cli, const struct profile *profile)
