@@ -469,6 +469,17 @@ static bool is_meant_as_subject(const char *word)
            SUBJECT_NONE;
 }
 
+/* Returns a hint for a first argument that the command cannot take. */
+static const char *argument_hint(const struct cli *cli, const char *word)
+{
+    if (cli_has(cli, "index") && cli_has(cli, "event") &&
+        word[strspn(word, "0123456789abcdef")] == '\0')
+        return "; give a record as --index=N, or an event as --event=HASH with all 64 digits";
+    return cli_version_option(cli->command) != NULL && strchr(word, '/') == NULL
+               ? "; a version is written MODEL/VERSION"
+               : "";
+}
+
 /* Take a leading argument as --version, --subject, or --model and --version, if it can mean
  * nothing else. The only argument of 'tally check' is always DIR: if a missing directory
  * scorer/7 became a version, the answer would be a yes about files that nobody has read. */
@@ -532,10 +543,7 @@ static int take_argument(struct cli *cli, const char *word, const char *next, bo
     }
     if (cli->arguments_count == cli_arity(cli->command->arguments).max)
         return usage(cli, "unexpected argument '%s'%s", word,
-                     first && cli_version_option(cli->command) != NULL &&
-                             strchr(word, '/') == NULL
-                         ? "; a version is written MODEL/VERSION"
-                         : "");
+                     first ? argument_hint(cli, word) : "");
     if (word[0] == '\0') return usage(cli, "an argument is empty");
     cli->arguments[cli->arguments_count++] = word;
     return 0;
@@ -829,7 +837,9 @@ int cli_main(int argc, const char *const *argv, FILE *out, FILE *err)
         cli_help_group_brief(argv[1], out))
         return 0;
     if (command == NULL)
-        return usage(&unknown, "%s", cli_unknown(argv[1], argc > 2 ? argv[2] : NULL, why));
+        return usage(
+            &unknown, "%s",
+            cli_unknown(argv[1], argc > 2 ? argv[2] : NULL, argc > 3 ? argv[3] : NULL, why));
     const char *name = text_same(argv[1], "whoami") ? argv[1] : command->name;
 
     return run_command(command, name, argc - 1 - words, argv + 1 + words, out, err);

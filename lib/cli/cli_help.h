@@ -20,8 +20,10 @@ bool cli_help_group(const char *word, FILE *out);
 bool cli_help_group_brief(const char *word, FILE *out);
 /* Return the command that a noun and a verb describe, such as "users" and "add"; or NULL. */
 const struct cli_command *cli_guess(const char *noun, const char *verb);
-/* Say that the words name no command, and suggest some. `second` may be NULL. Returns `to`. */
-const char *cli_unknown(const char *first, const char *second, char to[OUTPUT_MESSAGE_SIZE]);
+/* Say that the words name no command, and suggest some. Only `first` must not be NULL.
+ * Returns `to`. */
+const char *cli_unknown(const char *first, const char *second, const char *third,
+                        char to[OUTPUT_MESSAGE_SIZE]);
 /* Say that the command has no such option as `word`, and suggest one. Returns `to`. */
 const char *cli_unknown_option(const struct cli_command *command, const char *word,
                                char to[OUTPUT_MESSAGE_SIZE]);

@@ -1,10 +1,12 @@
 /* The part of cli_help.h that names the command or the option which a user may have meant.
  *
  * The words of other programs only lead to a suggestion. None of them runs a command. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/text/text.h"
 #include "cli/cli_help.h"
+#include "formats/event/event.h"
 #include "output/likeness.h"
 
 enum { SUGGESTIONS_MAX = 3, UNLIKE = 3 /* edits */ };
@@ -62,6 +64,8 @@ const struct cli_command *cli_guess(const char *noun, const char *verb)
     (void)snprintf(group, sizeof group, "%.*s", (int)size, noun);
     if (lists && (text_same(group, "model") || text_same(group, "version")))
         return cli_named("list");
+    if (lists && text_same(meant == nullptr ? group : meant, "role"))
+        return cli_named("principal list");
     if (lists && meant != nullptr && cli_named(meant) != nullptr) return cli_named(meant);
     if (actions == nullptr) actions = verb;
     while (text_part(&actions, action, sizeof action)) {
@@ -78,6 +82,45 @@ static const struct cli_command *guess_phrase(const char *first, const char *sec
     const struct cli_command *command = cli_guess(first, second);
 
     return command != nullptr ? command : cli_guess(second, first);
+}
+
+/* ---- a kind, a verb and a name, such as "base show llama" -------------------------------- */
+
+static const struct phrase {
+    const char *kinds; /* nullptr: every kind of subject */
+    const char *verbs;
+    const char *before, *after; /* the words around the subject */
+} phrases[] = {
+    {nullptr, "show get info inspect view describe", "show", ""},
+    {nullptr, "log history", "log", ""},
+    {"base dataset", "retract unregister", "retract", " --comment=TEXT"},
+    {"base", "revoke", "base status", " --status=revoked"},
+    {"base", "deprecate", "base status", " --status=deprecated"},
+    {"base", "quarantine", "quarantine", " --cause=CAUSE"},
+    {"base", "release", "release", " --comment=TEXT"},
+};
+
+/* Adds the suggestion, and returns whether there is one. `name` may be nullptr. */
+static bool put_phrase(struct text *text, const char *noun, const char *verb, const char *name)
+{
+    const char *meant = meant_by(nouns, COUNT(nouns), noun, strlen(noun));
+    const char *kind = meant == nullptr ? noun : meant;
+    char prefix[CLI_SYNTAX_SIZE], sample[2 * CLI_SYNTAX_SIZE];
+
+    (void)snprintf(prefix, sizeof prefix, "%s/", kind);
+    (void)snprintf(sample, sizeof sample, "%sx", prefix);
+    if (verb == nullptr || event_subject_kind(sample, nullptr) == SUBJECT_NONE) return false;
+    if (name != nullptr && text_begins(name, prefix)) name += strlen(prefix);
+    if (name == nullptr || name[0] == '-' || !event_segment_valid(name)) name = "NAME";
+    for (const struct phrase *phrase = phrases; phrase < phrases + COUNT(phrases); phrase++) {
+        if (!text_word_in(phrase->verbs, verb, strlen(verb)) ||
+            (phrase->kinds != nullptr && !text_word_in(phrase->kinds, kind, strlen(kind))))
+            continue;
+        text_put(text, "; did you mean 'tally %s %s%s%s'?", phrase->before,
+                 text_begins(phrase->before, kind) ? "" : prefix, name, phrase->after);
+        return true;
+    }
+    return false;
 }
 
 /* ---- one word ---------------------------------------------------------------------------- */
@@ -121,7 +164,8 @@ static size_t edits(const struct cli_command *command, const char *typed)
     return text_word_in(command->summary, typed, strlen(typed)) ? UNLIKE - 1 : UNLIKE;
 }
 
-const char *cli_unknown(const char *first, const char *second, char to[OUTPUT_MESSAGE_SIZE])
+const char *cli_unknown(const char *first, const char *second, const char *third,
+                        char to[OUTPUT_MESSAGE_SIZE])
 {
     const bool group = cli_is_group(first), both = group && second != NULL;
     const struct cli_command *command = guess_phrase(first, second);
@@ -137,6 +181,9 @@ const char *cli_unknown(const char *first, const char *second, char to[OUTPUT_ME
                  first);
     else if (cli_section_named(first) != NULL)
         text_put(&text, "; 'tally help %s' lists that group", first);
+    const bool has_name = third != NULL && third[0] != '-';
+
+    if ((has_name || command == NULL) && put_phrase(&text, first, second, third)) return to;
     if (command != NULL) {
         text_put(&text, "; did you mean 'tally %s'?", command->name);
         return to;
@@ -163,13 +210,38 @@ static const char *option_meant(const struct cli_command *command, const char *t
         {"certificate-key key", "tls-key"},
         {"reason message note m", "comment"},
         {"comment message note m", "reason"},
+        {"compromised compromise", "compromised-since"},
     };
+    static const struct meaning bounds[] = {{"since after start month year", "from"},
+                                            {"until before end", "to"}};
+    const char *bound = meant_by(bounds, COUNT(bounds), typed, strlen(typed));
+    const struct cli_option *option = bound == NULL ? NULL : cli_option_named(command, bound);
 
+    /* Elsewhere, --from and --to are stages or versions. */
+    if (option != NULL && option->type != CLI_FLAG && text_ends(option->argument, "TIME"))
+        return bound;
     for (size_t i = 0; i < COUNT(options); i++)
         if (text_word_in(options[i].words, typed, strlen(typed)) &&
             cli_option_named(command, options[i].meant) != NULL)
             return options[i].meant;
     return NULL;
+}
+
+/* Adds both ends of the interval if `option` is month=YYYY-MM, and returns whether it is. */
+static bool put_month(struct text *text, const char *option)
+{
+    char year[sizeof "2026"], month[sizeof "03"];
+    int size = 0;
+
+    if (sscanf(option, "month=%4[0-9]-%2[0-9]%n", year, month, &size) != 2 ||
+        size != (int)strlen("month=2026-03") || option[size] != '\0')
+        return false;
+    const unsigned long number = strtoul(month, NULL, 10);
+
+    if (number < 1 || number > 12) return false;
+    text_put(text, "; did you mean --from=%s-%s --to=%lu-%02lu?", year, month,
+             strtoul(year, NULL, 10) + number / 12, number % 12 + 1);
+    return true;
 }
 
 const char *cli_unknown_option(const struct cli_command *command, const char *word,
@@ -191,6 +263,7 @@ const char *cli_unknown_option(const struct cli_command *command, const char *wo
 
     if (meant == NULL) meant = likeness.nearest;
     text_put(&text, "%s: no such option", word);
+    if (text_same(meant, "from") && put_month(&text, name)) return to;
     if (meant[0] != '\0') text_put(&text, "; did you mean --%s?", meant);
     return to;
 }

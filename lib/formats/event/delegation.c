@@ -71,6 +71,16 @@ bool delegation_word_covers(const char *word, const struct event_type_info *info
     return strcmp(word, info->name) == 0;
 }
 
+const char *delegation_word_hint(const char *word, char to[DELEGATION_HINT_SIZE])
+{
+    for (size_t i = 0; i < COUNT(tasks) && strlen(word) >= strlen("run"); i++) {
+        if (strstr(tasks[i][1], word) == NULL) continue;
+        (void)snprintf(to, DELEGATION_HINT_SIZE, "; did you mean %s?", tasks[i][0]);
+        return to;
+    }
+    return "";
+}
+
 bool delegation_scope_valid(const char *scope)
 {
     char completed[LIMIT_SUBJECT_SIZE + 1];

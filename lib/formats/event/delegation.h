@@ -20,6 +20,9 @@ bool delegation_type_allowed(const struct event_type_info *info);
 /* Is `word` the name of this type, or one of DELEGATION_TASKS that includes the type? */
 bool delegation_word_covers(const char *word, const struct event_type_info *info);
 #define DELEGATION_TASKS "train, evaluate, release, deploy, monitor, retire"
+/* Return a suggestion such as "; did you mean train?" for a part of a type's name, or "". */
+enum { DELEGATION_HINT_SIZE = 32 };
+const char *delegation_word_hint(const char *word, char to[DELEGATION_HINT_SIZE]);
 /* Is it the first segments of a subject, optionally with a final '*' after the first slash? */
 bool delegation_scope_valid(const char *scope);
 /* Does the delegation list this event type? */

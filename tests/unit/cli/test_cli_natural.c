@@ -135,6 +135,107 @@ START_TEST(every_command_and_kind_gets_a_command_that_runs)
 }
 END_TEST
 
+/* Another command that permits something is suggested only if it is the typed verb, with the
+ * subject's kind before it. */
+START_TEST(no_suggestion_permits_more_than_the_typed_command)
+{
+    static const char *const subjects[] = {
+        "base/b",    "b",    "dataset/d",  "d", "model/m",       "m",   "m/1",
+        "hold/case", "case", "endpoint/e", "e", "principal/eve", "eve", "model/m/version/1"};
+    const struct workflow *row = nullptr;
+    char line[LINE_SIZE], own[LINE_SIZE];
+
+    team_do("everyone", "hold place case --scope=model/m --authority=court --comment=Ordered.");
+    for (size_t n = 0; (row = workflow_row(n)) != nullptr; n++)
+        for (size_t k = 0; k < COUNT(subjects); k++) {
+            (void)cli_run("%s %s --key=ria --dry-run" CONNECTION, row->name, subjects[k]);
+            if (strstr(cli_run_err, "this command takes") == nullptr) continue;
+            (void)suggested(line);
+            (void)snprintf(own, sizeof own, "%s ", row->name);
+            const bool permits = strstr(line, "release") != nullptr ||
+                                 strstr(line, "reinstate") != nullptr ||
+                                 strstr(line, "approve") != nullptr;
+
+            if (!permits || text_begins(line, own)) continue;
+            ck_assert_msg(text_same(row->name, "release") &&
+                              (text_begins(line, "dataset release d") ||
+                               text_same(subjects[k], "hold/case")),
+                          "%s %s: %s", row->name, subjects[k], line);
+        }
+}
+END_TEST
+
+START_TEST(a_compromise_is_not_left_out_of_a_revocation)
+{
+    static const char *const options[] = {"--compromised", "--cause=compromised"};
+
+    ck_assert_int_eq(
+        cli_run("revoke rob --public-key=rob.pub %s --key=admin" CONNECTION, options[_i]),
+        CLI_USAGE);
+    cli_must_say("next: tally key revoke rob --public-key=rob.pub --compromised-since=TIME ");
+    ck_assert_ptr_null(strstr(cli_run_err, "left out"));
+}
+END_TEST
+
+START_TEST(a_verb_after_a_kind_gets_a_command_that_runs)
+{
+    static const char signers[] = "--key=ria --with=rob --dry-run";
+    static const char *const guesses[][3] = {
+        {"base show b", "show base/b", ""},
+        {"user get ann", "show principal/ann", ""},
+        {"dataset show dataset/d", "show dataset/d", ""},
+        {"dataset retract d", "retract dataset/d", signers},
+        {"base quarantine b", "quarantine base/b", signers},
+        {"base revoke b", "base status b --status=revoked", signers},
+        {"role list", "principal list", ""},
+    };
+    char line[LINE_SIZE];
+
+    for (size_t i = 0; i < COUNT(guesses); i++) {
+        ck_assert_int_eq(cli_run("%s", guesses[i][0]), CLI_USAGE);
+        const char *meant = strstr(cli_run_err, "mean 'tally ");
+
+        ck_assert_msg(meant != nullptr && sscanf(meant, "mean 'tally %511[^']", line) == 1 &&
+                          text_begins(line, guesses[i][1]),
+                      "%s", cli_run_err);
+        replace(line, "CAUSE", "safety");
+        ck_assert_msg(cli_run("%s --cluster=u %s", line, guesses[i][2]) == 0, "%s: %s", line,
+                      cli_run_err);
+    }
+}
+END_TEST
+
+START_TEST(a_guessed_option_or_argument_gets_the_real_one)
+{
+    static const char *const guesses[][2] = {
+        {"log --since=yesterday", "did you mean --from?"},
+        {"log --until=2026-03-01", "did you mean --to?"},
+        {"report approvals --month=2026-12", "did you mean --from=2026-12 --to=2027-01?"},
+        {"key revoke rob --compromised", "did you mean --compromised-since?"},
+        {"get dd6c5399", "--event=HASH"},
+    };
+
+    for (size_t i = 0; i < COUNT(guesses); i++) {
+        ck_assert_int_eq(cli_run("%s --cluster=u", guesses[i][0]), CLI_USAGE);
+        cli_must_say(guesses[i][1]);
+    }
+    cli_as("ann", TALLY_E_INVALID,
+           "delegation grant ops --scope=model --events=register --expires=1d");
+    cli_must_say("did you mean train?");
+}
+END_TEST
+
+START_TEST(an_option_for_any_subject_takes_a_short_version)
+{
+    team_do("ops", "incident open 17 --severity=low --kind=harm --about=m/1");
+    ck_assert_int_eq(cli_run("show incident/17 --cluster=u"), 0);
+    cli_must_print("model/m/version/1");
+    team_do("ria", "annotate --subject=m/1 --kind=minutes --comment=Seen.");
+    cli_as("ops", TALLY_E_NOT_FOUND,
+           "incident open 18 --severity=low --kind=harm --about=endpont/e");
+}
+END_TEST
+
 START_TEST(a_model_may_have_the_name_of_a_kind)
 {
     team_do("ann", "model create dataset --owner=ann --risk-tier=low");
@@ -296,6 +397,11 @@ int main(void)
     tcase_set_timeout(team, 120);
     tcase_add_loop_test(team, a_stop_of_another_kind_gets_its_command, 0, COUNT(stops));
     tcase_add_test(team, every_command_and_kind_gets_a_command_that_runs);
+    tcase_add_test(team, no_suggestion_permits_more_than_the_typed_command);
+    tcase_add_loop_test(team, a_compromise_is_not_left_out_of_a_revocation, 0, 2);
+    tcase_add_test(team, a_verb_after_a_kind_gets_a_command_that_runs);
+    tcase_add_test(team, a_guessed_option_or_argument_gets_the_real_one);
+    tcase_add_test(team, an_option_for_any_subject_takes_a_short_version);
     tcase_add_test(team, a_model_may_have_the_name_of_a_kind);
     tcase_add_test(team, a_name_of_two_kinds_gets_both_commands);
     tcase_add_loop_test(team, a_comment_is_stored_as_the_document_and_cannot_be_guessed, 0,

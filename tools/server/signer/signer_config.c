@@ -138,8 +138,9 @@ static void take_events(struct signer_config *config, const struct config_texts 
         }
         if (allowed->types_count == count_before)
             config_fault(config->file, word->location,
-                         "'%.200s' is neither an event type nor one of " DELEGATION_TASKS,
-                         word->text);
+                         "'%.200s' is neither an event type nor one of " DELEGATION_TASKS "%s",
+                         word->text,
+                         delegation_word_hint(word->text, (char[DELEGATION_HINT_SIZE]){}));
     }
     allowed->types = types;
 }

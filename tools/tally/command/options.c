@@ -15,7 +15,7 @@
 #include "base/text/text.h"
 #include "client/documents/documents_client.h"
 #include "client/read/minutes.h"
-#include "command/shell_word.h"
+#include "command/typed_options.h"
 #include "formats/event/event_types.h"
 #include "submit/members.h"
 #include "submit/submit.h"
@@ -106,39 +106,23 @@ enum tally_err options_connect(struct cli *cli, bool fresh)
     return cluster_open(cli->output, &options, fresh, &cli->cluster.client);
 }
 
-/* The last of the options is left out unless `with_documents`. */
-static const char *repeat_options(struct cli *cli, const char *command, bool with_documents)
-{
-    static const char *const options[][2] = {{"cluster", "TALLY_CLUSTER"},
-                                             {"trust", "TALLY_TRUST"},
-                                             {"ca", "TALLY_CA"},
-                                             {"cert", "TALLY_CERT"},
-                                             {"cert-key", "TALLY_CERT_KEY"},
-                                             {"documents", "TALLY_DOCUMENTS"}};
-
-    if (cli->context_option != NULL)
-        command = region_printf(cli->region, "%s --context=%s", command,
-                                shell_word(cli->region, cli->context_option));
-    for (size_t i = 0; i < COUNT(options) - !with_documents; i++) {
-        const char *value = cli_text_if_any(cli, options[i][0]);
-
-        /* The trust file is the default of --ca, and may have supplied the address. */
-        if (value != NULL && !text_same(value, setting(options[i][1])) &&
-            !text_same(value, setting("TALLY_TRUST")) && !text_begins(value, SERVER_FROM_TRUST))
-            command = region_printf(cli->region, "%s --%s=%s", command, options[i][0],
-                                    shell_word(cli->region, value));
-    }
-    return command;
-}
+#define CLUSTER_OPTIONS "cluster,trust,ca,cert,cert-key"
 
 const char *options_repeat_connection(struct cli *cli, const char *command)
 {
-    return repeat_options(cli, command, true);
+    return region_printf(cli->region, "%s%s", command,
+                         typed_options(cli, CLUSTER_OPTIONS ",documents"));
 }
 
 const char *options_repeat_cluster(struct cli *cli, const char *command)
 {
-    return repeat_options(cli, command, false);
+    return region_printf(cli->region, "%s%s", command, typed_options(cli, CLUSTER_OPTIONS));
+}
+
+void options_print_record(struct cli *cli, uint64_t index)
+{
+    if (cli->output->verbose || isatty(fileno(cli->output->out)) != 1)
+        cli_line(cli, "record", "%llu", (unsigned long long)index);
 }
 
 void options_disconnect(struct cli *cli)

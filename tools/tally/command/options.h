@@ -43,6 +43,8 @@ TALLY_NODISCARD enum tally_err options_connect(struct cli *cli, bool fresh);
 const char *options_repeat_connection(struct cli *cli, const char *command);
 /* The same for a command that reads no documents. */
 const char *options_repeat_cluster(struct cli *cli, const char *command);
+/* Prints the line "record N" for scripts, and at a terminal only with --verbose. */
+void options_print_record(struct cli *cli, uint64_t index);
 /* Closes that connection before the command ends. */
 void options_disconnect(struct cli *cli);
 

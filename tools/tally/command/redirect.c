@@ -1,10 +1,11 @@
 /* Prints the right command for a line that names a subject of another kind, as in
  * `tally revoke base/llama`, or that gives a sentence in place of a file.
  *
- * Two invariants protect a stop. A line that can work is never refused: base/llama may be the
+ * Three invariants protect a stop. A line that can work is never refused: base/llama may be the
  * version llama of a model named "base", so the ledger is asked first, and any doubt lets the
- * command run. And the advice never looks stronger than it is: a route whose command does
- * something else than the user's verb says so. Nothing is recorded here. */
+ * command run. The advice never looks stronger than it is: a route whose command does
+ * something else than the user's verb says so. And it permits nothing that the user has not
+ * asked for: `hold release m/1` must not end a quarantine. Nothing is recorded here. */
 #include <ctype.h>
 #include <string.h>
 
@@ -26,11 +27,11 @@ struct route {
     const char *status; /* the value of --status, or nullptr */
     const char *with;   /* the route applies only if this option was typed; or nullptr */
     const char *caveat; /* how `to` differs from what was asked for, or nullptr */
+    bool needs_kind;    /* the route does not apply to a bare name */
 };
 
-#define PAUSE  "quarantine,dataset quarantine,principal suspend"
-#define RESUME "release,dataset release,principal reinstate,hold release"
-#define END    "revoke,retire,withdraw,dataset withdraw,recipe withdraw,model archive"
+#define PAUSE "quarantine,dataset quarantine,principal suspend"
+#define END   "revoke,retire,withdraw,dataset withdraw,recipe withdraw,model archive"
 
 /* The first route that fits counts. */
 static const struct route routes[] = {
@@ -39,13 +40,6 @@ static const struct route routes[] = {
     {PAUSE, SUBJECT_BASE, .to = "quarantine"},
     {PAUSE, SUBJECT_DATASET, .to = "dataset quarantine"},
     {PAUSE, SUBJECT_PRINCIPAL, .to = "principal suspend"},
-
-    {RESUME, SUBJECT_VERSION, .to = "release"},
-    {RESUME, SUBJECT_MODEL, .to = "release"},
-    {RESUME, SUBJECT_BASE, .to = "release"},
-    {RESUME, SUBJECT_DATASET, .to = "dataset release"},
-    {RESUME, SUBJECT_PRINCIPAL, .to = "principal reinstate"},
-    {RESUME, SUBJECT_HOLD, .to = "hold release"},
 
     {"withdraw", SUBJECT_DATASET, .to = "dataset withdraw",
      .caveat = "this records that people withdrew their consent; for another cause, use 'tally "
@@ -72,8 +66,12 @@ static const struct route routes[] = {
      .caveat = "this ends the version's use everywhere, and cannot be undone"},
 
     {"deprecate", SUBJECT_BASE, .to = "base status", .status = "deprecated"},
-    {"approve", SUBJECT_RECIPE, .to = "recipe approve"},
-    {"recipe approve", SUBJECT_VERSION, .to = "approve"},
+
+    /* A route to a permission only adds the subject's kind to the typed verb. */
+    {"release", SUBJECT_BASE, .to = "release"},
+    {"release", SUBJECT_DATASET, .to = "dataset release"},
+    {"release", SUBJECT_HOLD, .to = "hold release", .needs_kind = true},
+    {"approve", SUBJECT_RECIPE, .to = "recipe approve", .needs_kind = true},
 };
 
 /* The kinds for which a bare name is looked up. */
@@ -82,19 +80,20 @@ static const enum event_subject_kind named_kinds[] = {
     SUBJECT_ENDPOINT, SUBJECT_ENVIRONMENT, SUBJECT_RECIPE,  SUBJECT_HOLD,      SUBJECT_INCIDENT,
 };
 
-static bool leaves_from(const struct route *route, const char *command)
+/* `list` has commas between its items, and may have spaces after them. */
+static bool is_listed(const char *list, const char *wanted)
 {
-    char name[CLI_SYNTAX_SIZE];
+    char item[CLI_SYNTAX_SIZE];
 
-    for (const char *rest = route->from; text_part(&rest, name, sizeof name);)
-        if (text_same(name, command)) return true;
+    while (text_part(&list, item, sizeof item))
+        if (text_same(item + strspn(item, " "), wanted)) return true;
     return false;
 }
 
 static bool has_routes(const char *command)
 {
     for (size_t i = 0; i < COUNT(routes); i++)
-        if (leaves_from(&routes[i], command)) return true;
+        if (is_listed(routes[i].from, command)) return true;
     return false;
 }
 
@@ -154,15 +153,6 @@ static const char *with_option(struct region *region, const char *command, const
 
 /* ---- the other command ------------------------------------------------------------------- */
 
-static bool is_choice(const char *choices, const char *value)
-{
-    char choice[CLI_SYNTAX_SIZE];
-
-    while (text_part(&choices, choice, sizeof choice))
-        if (text_same(choice + strspn(choice, " "), value)) return true;
-    return false;
-}
-
 static bool carries_over(const struct route *route, const struct tally_option *typed)
 {
     const struct cli_command *to = cli_named(route->to);
@@ -173,7 +163,7 @@ static bool carries_over(const struct route *route, const struct tally_option *t
     if (route->status != nullptr && workflow_word_in("cause status", typed->name))
         return false; /* only a quarantine of a base has a cause */
     if ((option->type == CLI_FLAG) != (typed->value == nullptr)) return false;
-    return cli_choices(to, option, choices)[0] == '\0' || is_choice(choices, typed->value);
+    return cli_choices(to, option, choices)[0] == '\0' || is_listed(choices, typed->value);
 }
 
 /* Adds a placeholder for each value that the user has yet to choose, and lists the choices. */
@@ -206,6 +196,15 @@ static const char *with_missing(const struct line *line, const struct route *rou
     return command;
 }
 
+/* An ordinary revocation would leave the signatures of a stolen key valid. */
+static bool reports_compromise(const struct route *route, const struct tally_option *typed)
+{
+    return text_same(route->to, "key revoke") &&
+           (text_begins(typed->name, "compromise") ||
+            (text_same(typed->name, "cause") && typed->value != nullptr &&
+             strstr(typed->value, "compromise") != nullptr));
+}
+
 static const char *with_options(const struct line *line, const struct route *route,
                                 const char *command)
 {
@@ -223,18 +222,22 @@ static const char *with_options(const struct line *line, const struct route *rou
         if (text_same(typed->name, event_subject_word(line->kind))) continue;
         if (carries_over(route, typed))
             command = with_option(cli->region, command, typed->name, typed->value);
+        else if (reports_compromise(route, typed))
+            command = with_option(cli->region, command, "compromised-since", "TIME");
         else if (cli_option_named(cli_named(route->to), typed->name) == nullptr)
             cli_note(cli, "the next command has no --%s, which is left out", typed->name);
     }
     return with_missing(line, route, command);
 }
 
-static struct route route_for(const struct line *line, enum event_subject_kind kind)
+static struct route route_for(const struct line *line, const char *typed, const char *subject)
 {
+    const enum event_subject_kind kind = event_subject_kind(subject, nullptr);
     const char *name = line->cli->command->name;
 
     for (size_t i = 0; i < COUNT(routes); i++)
-        if (routes[i].kind == kind && leaves_from(&routes[i], name) &&
+        if (routes[i].kind == kind && is_listed(routes[i].from, name) &&
+            (!routes[i].needs_kind || text_same(typed, subject)) &&
             (routes[i].with == nullptr || typed_value(line, routes[i].with) != nullptr))
             return routes[i];
     const bool only_lacks_prefix =
@@ -256,7 +259,7 @@ static const char *noun_of(struct region *region, enum event_subject_kind kind)
 static void advise(const struct line *line, const char *typed, const char *subject)
 {
     struct cli *cli = line->cli;
-    const struct route route = route_for(line, event_subject_kind(subject, nullptr));
+    const struct route route = route_for(line, typed, subject);
     const char *name = text_last_segment(subject);
 
     cli_note(cli, "%s is %s, but this command takes %s%s", typed,

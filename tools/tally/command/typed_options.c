@@ -3,7 +3,9 @@
 #include "base/os/saved_context.h"
 #include "base/os/setting.h"
 #include "base/text/text.h"
+#include "cli/cli_help.h"
 #include "command/shell_word.h"
+#include "wire/http/server_address.h"
 
 /* Returns the value that the next command would use without the option, or NULL. */
 static const char *default_of(const struct cli *cli, const struct cli_option *option)
@@ -24,18 +26,17 @@ const char *typed_options(const struct cli *cli, const char *names)
     if (cli->context_option != nullptr)
         words = region_printf(cli->region, " --context=%s",
                               shell_word(cli->region, cli->context_option));
-    for (size_t i = 0; i < cli->command->options_count; i++) {
-        const struct cli_option *option = &cli->command->options[i];
-        const char *value = cli->options[i].value, *rest = names;
-        char name[LIMIT_NAME_SIZE + 1];
+    for (char name[CLI_SYNTAX_SIZE]; text_part(&names, name, sizeof name);) {
+        const struct cli_option *option = cli_option_named(cli->command, name);
+        const char *value = cli_text_if_any(cli, name);
 
-        if (value == nullptr || text_same(value, default_of(cli, option))) continue;
-        while (text_part(&rest, name, sizeof name))
-            if (text_same(name, option->name))
-                words = option->type == CLI_FLAG
-                            ? region_printf(cli->region, "%s --%s", words, name)
-                            : region_printf(cli->region, "%s --%s=%s", words, name,
-                                            shell_word(cli->region, value));
+        /* The trust file may have supplied the address. */
+        if (value == nullptr || text_same(value, default_of(cli, option)) ||
+            text_begins(value, SERVER_FROM_TRUST))
+            continue;
+        words = option->type == CLI_FLAG ? region_printf(cli->region, "%s --%s", words, name)
+                                         : region_printf(cli->region, "%s --%s=%s", words, name,
+                                                         shell_word(cli->region, value));
     }
     return words;
 }

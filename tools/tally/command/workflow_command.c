@@ -26,6 +26,7 @@
 #include "command/options.h"
 #include "command/policy/policy_publish.h"
 #include "command/request_wait.h"
+#include "command/subjects/known.h"
 #include "command/version_list.h"
 #include "crypto/secret.h"
 #include "formats/event/event.h"
@@ -543,6 +544,7 @@ static enum tally_err run_workflow(struct cli *cli)
     const struct workflow *row = workflow_row((size_t)(cli->command - commands));
     uint64_t index = 0;
 
+    TRY(known_expand(cli));
     if (row->type == EVENT_POLICY_PUBLISHED) TRY(policy_publish_take_name(cli));
     if (needs_environment(cli, row)) TRY(only_environment_take(cli, (enum tally_err)CLI_USAGE));
     if (cli_any(cli, "approval") && !cli_any(cli, "environment", "event"))

@@ -519,18 +519,8 @@ static enum tally_err write_zip(struct report *report, const char *path)
 static enum tally_err pack_end(struct report *report)
 {
     const char *out = report->pack_folder;
-    const bool is_zip = names_zip(out);
-    const enum tally_err err = is_zip ? write_zip(report, out) : write_folder(report, out);
 
-    if (err != TALLY_OK) return err;
-    if (is_zip)
-        output_note(report->output,
-                    "send %s as it is; 'tally verify %s' verifies the whole pack", out, out);
-    else
-        output_note(report->output,
-                    "open %s/" PACK_PAGE "; 'tally verify %s' verifies the whole pack", out,
-                    out);
-    return TALLY_OK;
+    return names_zip(out) ? write_zip(report, out) : write_folder(report, out);
 }
 
 static const enum event_type interval_types[] = {

@@ -112,7 +112,8 @@ static enum tally_err add_types(struct workflow_run *run, const char *word, json
     if (found) return TALLY_OK;
     return context_failf(
         run->context, TALLY_E_INVALID,
-        "--events: '%.200s' is neither an event type nor one of " DELEGATION_TASKS, word);
+        "--events: '%.200s' is neither an event type nor one of " DELEGATION_TASKS "%s", word,
+        delegation_word_hint(word, (char[DELEGATION_HINT_SIZE]){}));
 }
 
 static enum tally_err add_scope(struct workflow_run *run, const char *scope, json_t *list)

@@ -302,7 +302,7 @@ static enum tally_err say(struct change *change, const char *what,
     cli_line(cli, NULL, "%s is %s%s.", member->name, already && !removed ? "already " : "",
              removed ? "not a member" : what);
     cli_detail(cli, "id", "%u", (unsigned)member->id);
-    if (!already) cli_line(cli, "record", "%llu", (unsigned long long)record);
+    if (!already) options_print_record(cli, record);
     change_print(change, &margin);
     if (cli_has(cli, "node") && strcmp(what, "a learner") == 0)
         print_learner_steps(cli, member);
@@ -642,7 +642,7 @@ static enum tally_err say_moved(struct change *change, const struct ledger_membe
     cli_detail(cli, "site", "%s (to change the site, replace the member)", member->site);
     change_print(change, &margin);
     if (record == 0) return TALLY_OK;
-    cli_line(cli, "record", "%llu", (unsigned long long)record);
+    options_print_record(cli, record);
     cli_next(
         cli,
         "make %s listen on these URLs, update TALLY_CLUSTER on the clients, and delete any "

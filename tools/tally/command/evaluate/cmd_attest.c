@@ -21,6 +21,7 @@
 #include "artifact/statements/attest.h"
 #include "base/assert.h"
 #include "base/os/file.h"
+#include "base/scoped.h"
 #include "base/text/leak.h"
 #include "base/text/text.h"
 #include "client/workflow/defaults/defaults.h"
@@ -31,6 +32,7 @@
 #include "client/workflow/workflow_documents.h"
 #include "command/evaluate/attest_check.h"
 #include "command/options.h"
+#include "command/subjects/known.h"
 #include "command/workflow_command.h"
 #include "crypto/hash.h"
 #include "crypto/x509/pem.h"
@@ -637,6 +639,7 @@ static enum tally_err attempt(struct cli *cli, uint32_t skip, struct submit_work
 
 static enum tally_err run(struct cli *cli)
 {
+    TRY(known_expand(cli));
     const char *subject = cli_text(cli, "subject"), *kind = cli_text(cli, "kind");
     const char *why = "";
 

@@ -210,7 +210,7 @@ static enum tally_err run_help(struct cli *cli)
     else if (text_same(topic, "exit-codes"))
         (void)fputs(exit_codes, out);
     else if (!cli_help_group(topic, out))
-        return cli_failf(cli, TALLY_E_NOT_FOUND, "%s", cli_unknown(topic, NULL, why));
+        return cli_failf(cli, TALLY_E_NOT_FOUND, "%s", cli_unknown(topic, NULL, NULL, why));
     return TALLY_OK;
 }
 

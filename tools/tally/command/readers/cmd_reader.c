@@ -168,7 +168,7 @@ static enum tally_err change_reading(struct cli *cli, json_t *payload,
         err = out_json(cli->output, json_incref(result));
     } else if (err == TALLY_OK) {
         if (admission == NULL || cli->output->verbose) cli_line(cli, "reading", "%s", text);
-        cli_line(cli, "record", "%llu", (unsigned long long)recording.submit.index);
+        options_print_record(cli, recording.submit.index);
         cli_next(cli, "tally cluster status%s", typed_options(cli, "cluster,ca,cert,cert-key"));
     }
     return end_recording(&recording, err);

@@ -10,6 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "auditor/evidence/pack/pack.h"
+#include "auditor/evidence/pack/pack_folder.h"
 #include "auditor/log/audit/audit.h"
 #include "auditor/log/mirror/mirror.h"
 #include "auditor/report/approvals/register.h"
@@ -24,6 +26,7 @@
 #include "command/readers/bindings.h"
 #include "command/readers/reader_folder.h"
 #include "command/reports/read_credentials.h"
+#include "command/shell_word.h"
 #include "formats/event/event_types.h"
 #include "output/likeness.h"
 #include "submit/submit_receipt.h"
@@ -289,6 +292,15 @@ static const struct report_kind *kind_of(const struct cli *cli)
     UNREACHABLE("every command has its kind");
 }
 
+static void tell_of_pack(struct cli *cli, const char *out)
+{
+    const bool is_folder = pack_is_folder(out);
+
+    cli_note(cli, "%s %s%s; 'tally verify %s' verifies the whole pack",
+             is_folder ? "open" : "send", out, is_folder ? "/" PACK_PAGE : " as it is",
+             shell_word(cli->region, out));
+}
+
 /* A pack's receipts must satisfy the whole trust file, so they need the witnessed
  * checkpoint. */
 static enum tally_err open_witnessed(struct cli *cli, struct source *source,
@@ -320,6 +332,7 @@ static enum tally_err produce(struct cli *cli)
         err = open_witnessed(cli, &source, url);
     if (err == TALLY_OK) err = source_require_witnessed(cli->output, &source);
     if (err == TALLY_OK) err = run_pass(cli, &report, &source);
+    if (err == TALLY_OK && report.kind == &report_pack) tell_of_pack(cli, report.pack_folder);
     if (err == TALLY_OK || err == TALLY_E_NOT_FOUND) suggest_environment(&report);
     source_close(&source);
     report_close(&report);

@@ -9,6 +9,8 @@
 #include "base/text/text.h"
 #include "client/read/catalog.h"
 #include "client/read/history.h"
+#include "client/workflow/workflow.h"
+#include "command/options.h"
 #include "governance/state/subject.h"
 #include "output/likeness.h"
 
@@ -279,4 +281,23 @@ enum tally_err known_require(struct cli *cli, enum event_subject_kind kind)
 
     TRY(cli_subject(cli, kind, &subject));
     return subject == nullptr ? TALLY_OK : known_find(cli, subject, false, &subject);
+}
+
+enum tally_err known_expand(struct cli *cli)
+{
+    for (size_t i = 0; i < cli->command->options_count; i++) {
+        struct tally_option *option = &cli->options[i];
+        const char *text = option->value;
+
+        if (text == nullptr || !workflow_word_in("subject about", option->name) ||
+            strchr(text, '/') == nullptr || strchr(text, '/') != strrchr(text, '/') ||
+            event_subject_kind(text, nullptr) != SUBJECT_NONE || !cli_any(cli, "cluster"))
+            continue;
+        TRY(options_connect(cli, true));
+        const enum tally_err err = known_find(cli, text, false, &option->value);
+
+        options_disconnect(cli);
+        TRY(err);
+    }
+    return TALLY_OK;
 }

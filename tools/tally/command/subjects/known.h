@@ -23,5 +23,9 @@ enum tally_err known_refuse(struct cli *cli, const char *text);
 /* Returns MODEL/VERSION for a version, the name for a subject of two segments, and otherwise
  * `subject` itself. */
 const char *known_short(struct region *region, const char *subject);
+/* Replaces MODEL/VERSION in --subject and --about by the whole subject. An event may name a
+ * subject that is not registered, so without asking a node, a mistyped kind would be recorded
+ * as a model. This connects by itself. Errors: those of known_find(). */
+TALLY_NODISCARD enum tally_err known_expand(struct cli *cli);
 
 #endif
