@@ -49,12 +49,11 @@ def subjects(shell: Shell) -> None:
 
 
 def releases(shell: Shell) -> None:
-    shell.type("echo resolved >report.txt")
     for stop in "quarantine scorer/1-q4_k_m --key=bob", "dataset quarantine loans_2025 --key=alice":
-        [command] = re.findall(r"next +(.*) ends the quarantine", shell.type(f"tally {stop} --cause=privacy"))
+        [command] = re.findall(r"to end the quarantine, run: (.*)", shell.type(f"tally {stop} --cause=privacy"))
         actor = stop.split()[-1]
         second = "carol" if "bob" in actor else "bob,carol"
-        shell.type(f"{command.replace('FILE', 'report.txt').replace('KEY', second)} {actor}")
+        shell.type(f"{command.replace('TEXT', 'Resolved.').replace('PERSON', second)} {actor}")
 
 
 with local_shell() as sandbox:
