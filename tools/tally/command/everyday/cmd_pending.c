@@ -127,9 +127,9 @@ static void check_identity(struct cli *cli, const struct staff *staff, struct as
 {
     const struct tally_signer *signer = asking->reader.signer;
 
-    /* A rehearsal may not have read the staff yet. */
-    if (signer == NULL || staff->principals.map.count == 0 || is_enrolled(staff, signer))
-        return;
+    /* A rehearsal may have read only a part of the staff. */
+    if (signer == NULL || cluster_refuse_partial(cli->cluster, TALLY_OK) != TALLY_OK) return;
+    if (is_enrolled(staff, signer)) return;
     const bool lists_all = !cli_flag(cli, "json");
 
     cli_note(cli, "warning: your key is not enrolled for %s%s", asking->query.person,
