@@ -765,6 +765,7 @@ static int run_command(const struct cli_command *command, const char *name, int 
         (status == WANTS_HELP ? cli_help_command : cli_help_brief)(command, out);
         status = 0;
     } else if (status == 0) {
+        if (text_same(setting("TALLY_VERBOSE"), "1")) output.verbose = true;
         cli_begin(&cli);
         cli_expiry_warn(&cli);
         status = (int)run_parsed(&cli, argc, argv);

@@ -4,7 +4,6 @@
 
 #include "base/assert.h"
 #include "base/os/clock.h"
-#include "base/os/setting.h"
 #include "base/text/decimal.h"
 #include "base/text/duration.h"
 #include "base/text/moment.h"
@@ -130,8 +129,7 @@ void cli_begin(struct cli *cli)
 {
     cli->output->json = cli_any(cli, "json");
     cli->output->quiet = cli_any(cli, "quiet");
-    if (cli_any(cli, "verbose") || text_same(setting("TALLY_VERBOSE"), "1"))
-        cli->output->verbose = true;
+    if (cli_any(cli, "verbose")) cli->output->verbose = true;
     output_begin(cli->output);
     cli->context = cli->output->reporter;
     /* A preview shows every choice that the command has made. */

@@ -213,7 +213,6 @@ def a_terminal_gets_the_answer_first(ledger: Ledger) -> None:
             "quarantined: 2 rows, concerning 2 models",
             "not serving: 1 row",
         ],
-        "changes --model=twin": ["1 version.registered"],
         "overdue --max-age=1s": [],
         "bundle m/2": ["1 version.quarantined"],
         "access": [],
@@ -232,6 +231,8 @@ def a_terminal_gets_the_answer_first(ledger: Ledger) -> None:
         if not kind.startswith("overdue"):  # its rows depend on the clock
             rows, _, footer = ("\n" + piped).rpartition("\nrows ")
             check(rows in shown and shown.split("\n")[0].split()[-1] == footer.split()[0], f"{shown}\n{piped}")
+    shown = on_screen(ledger, ["report", "changes", "--model=twin", "--from-log=" + ledger.env["TALLY_CLUSTER"]])
+    check(shown.startswith("RECORD ") and "\nanswer     allowed events: 12\n" in shown, shown)  # it follows a table
     shown, piped = on_screen(ledger, ["show", "m/2"]), ledger.tally("show m/2")
     check(shown.index("\nno ") < shown.index("\n  artifact "), shown)
     check(piped.index("\nno ") > piped.index("\n  artifact "), piped)

@@ -27,8 +27,8 @@ static enum tally_err add_line(struct row_table *table, const char *const cells[
         char *cell = line + at;
 
         if (cells[i] != nullptr) (void)inert_copy(text_bytes(cells[i]), false, cell);
-        table->widths[i] =
-            max_u64(table->widths[i], min_u64(visible_columns(text_bytes(cell)), WIDTH_MAX));
+        table->widths[i] = (size_t)max_u64(
+            table->widths[i], min_u64(visible_columns(text_bytes(cell)), WIDTH_MAX));
         at += strlen(cell) + 1;
     }
     return spool_add(&table->lines, 0, bytes_of(line, at), diag);
@@ -66,7 +66,7 @@ static enum tally_err print_line(void *context, uint64_t number, struct bytes li
         const size_t width = printing->table->widths[i];
 
         (void)fprintf(printing->out, "%*s%s", (int)padding, "", shown);
-        padding = width - min_u64(width, visible_columns(text_bytes(shown))) + 2;
+        padding = width - (size_t)min_u64(width, visible_columns(text_bytes(shown))) + 2;
     }
     (void)fputc('\n', printing->out);
     return TALLY_OK;
