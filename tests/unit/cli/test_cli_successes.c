@@ -210,6 +210,20 @@ START_TEST(a_vote_suggests_no_promotion_that_would_be_denied)
 }
 END_TEST
 
+START_TEST(a_stop_says_its_effect_once)
+{
+    open_ledger();
+    run_script(APPROVED);
+    team_do("ria", "quarantine m/1 --cause=safety --dry-run");
+    cli_must_say("after this event it may not run there");
+    team_deploy("m/1", "a");
+    team_do("ria", "quarantine m/1 --cause=safety");
+    cli_must_print("after:  no: ");
+    ck_assert_str_eq(cli_run_err, "");
+    team_close();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli_successes");
@@ -218,6 +232,7 @@ int main(void)
     tcase_add_loop_test(all, each_next_step_runs_as_printed, 0, COUNT(starts));
     tcase_add_test(all, verbose_has_the_rest);
     tcase_add_test(all, a_vote_suggests_no_promotion_that_would_be_denied);
+    tcase_add_test(all, a_stop_says_its_effect_once);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

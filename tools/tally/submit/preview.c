@@ -14,6 +14,7 @@
 #include "client/workflow/defaults/open_stops.h"
 #include "client/workflow/restored_roles.h"
 #include "client/workflow/warnings.h"
+#include "formats/event/fact_kinds.h"
 #include "output/out.h"
 
 enum { TEXT_SIZE = 2048 };
@@ -27,6 +28,25 @@ json_t *preview_notes(const struct tally_ask_result *result)
 {
     if (result->remarks_count == 0) return NULL;
     return out_json_texts(result->remarks, result->remarks_count);
+}
+
+bool preview_effects_say(const struct output *output, const struct tally_ask_result *result,
+                         size_t remark)
+{
+    const struct tally_remark_facts *facts = &result->remark_facts[remark];
+
+    if (output->json || output->verbose || result->effects == NULL) return false;
+    if (!result->outcome.allowed || result->outcome.repeated) return false;
+    if (!facts->stops || !text_same(facts->kind, REMARK_APPROVAL_CHANGE)) return false;
+    for (size_t i = 0; i < result->effects->items_count; i++) {
+        const struct tally_serving *item = &result->effects->items[i].item;
+
+        if (item->next_answer != NULL && item->next_answer->check.answer != TALLY_OK &&
+            text_same(item->next_answer->check.version, facts->subject) &&
+            text_same(item->environment, facts->environment))
+            return true;
+    }
+    return false;
 }
 
 void preview_print_warnings(struct output *output, json_t *warnings)
@@ -127,7 +147,8 @@ enum tally_err preview_print(struct output *output, const struct preview *previe
     if (outcome->allowed && text_or_null(preview->result->why) != NULL)
         out_line(output, "", "%s", preview->result->why);
     for (size_t i = 0; i < preview->result->remarks_count; i++)
-        output_note(output, "%s", preview->result->remarks[i]);
+        if (!preview_effects_say(output, preview->result, i))
+            output_note(output, "%s", preview->result->remarks[i]);
     if (outcome->repeated || !outcome->allowed) return TALLY_OK;
     json_t *effects = preview_effects(preview->result);
 

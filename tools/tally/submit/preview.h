@@ -23,6 +23,9 @@ struct json_t *preview_warnings(struct tally_client *client, const struct event 
                                 const struct tally_ask_result *foreseen, const char *documents,
                                 struct documents_client *remote, const char *failure);
 void preview_print_warnings(struct output *output, struct json_t *warnings);
+/* Do the printed effects report the no that this remark announces? If so, omit it. */
+bool preview_effects_say(const struct output *output, const struct tally_ask_result *result,
+                         size_t remark);
 /* Tells a voter before signing if the server's documents could not be read. `remote` may be
  * NULL. */
 void preview_warn_of_documents(struct output *output, const struct event *event,

@@ -165,9 +165,13 @@ static enum tally_err take_dry_run(struct submit *submit, const struct tally_ask
     }
     json_decref(submit->notes);
     submit->notes = preview_notes(result);
-    /* 'tally sign' has printed some before it signed. */
+    /* 'tally sign' has printed some before it signed. Any event but a stop can still be
+     * declined, and its effects come too late for that. */
+    const bool has_effects = event_is_stop(&submit->pending.event) && !submit->options.is_step;
+
     JSON_EACH (submit->notes, note)
-        if (!out_has(json_object_get(submit->extra, "notes"), note))
+        if (!out_has(json_object_get(submit->extra, "notes"), note) &&
+            !(has_effects && preview_effects_say(submit->output, result, note_at)))
             output_note(submit->output, "%s", json_string_value(note));
     if (result->slip && !submit->options.record_denial)
         return refuse_precondition(submit, &result->outcome);

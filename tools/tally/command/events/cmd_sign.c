@@ -113,7 +113,9 @@ static enum tally_err print_preview(struct cli *cli, const struct preview *previ
     const json_t *effects = cli_keep(cli, allocated(preview_effects(result)));
 
     if (text_or_null(result->why) != NULL) cli_note(cli, "%s", result->why);
-    for (size_t i = 0; i < result->remarks_count; i++) cli_note(cli, "%s", result->remarks[i]);
+    for (size_t i = 0; i < result->remarks_count; i++)
+        if (!preview_effects_say(cli->output, result, i))
+            cli_note(cli, "%s", result->remarks[i]);
     if (!effects_none(effects)) effects_print(cli->output, effects);
     return TALLY_OK;
 }
