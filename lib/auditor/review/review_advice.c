@@ -497,7 +497,7 @@ enum tally_err review_advise(struct cluster cluster, const struct review_query *
         .query = query,
         .reader = reader,
         .name = person == nullptr ? nullptr : text_last_segment(person),
-        .candidates = {cluster, review->region, diag},
+        .candidates = {cluster, review->region, .diag = diag},
         .region = review->region,
         .diag = diag,
     };

@@ -52,7 +52,7 @@ void evidence_must_be_denied(const char *version, const char *reason)
 {
     char line[128];
 
-    (void)snprintf(line, sizeof line, PROMOTE "%s", version);
+    (void)snprintf(line, sizeof line, PROMOTE "%s --verbose", version);
     team_denied("ops", reason, line);
 }
 

@@ -369,6 +369,8 @@ enum tally_err admin_batch_check(struct admin_batch *batch)
 /* The sentence about a newcomer covers the events that follow it, except a delegation. */
 static void print_done(struct cli *cli, const struct event *events, uint32_t count)
 {
+    const char *line = "";
+
     for (uint32_t at = 0; at < count;) {
         uint32_t covered = 1;
 
@@ -377,9 +379,11 @@ static void print_done(struct cli *cli, const struct event *events, uint32_t cou
             covered++;
         const char *past = signed_headline(&events[at], covered, cli->region).past;
 
-        cli_line(cli, NULL, "%c%s.", toupper((unsigned char)past[0]), past + 1);
+        line = region_printf(cli->region, "%s%s%c%s.", line, at == 0 ? "" : " ",
+                             toupper((unsigned char)past[0]), past + 1);
         at += covered;
     }
+    if (count > 0) cli_line(cli, NULL, "%s", line);
 }
 
 static enum tally_err sign_and_store(struct admin_batch *batch, struct tally_diag *diag)

@@ -266,9 +266,11 @@ static enum tally_err report(struct onboarding *onboarding)
                      out_extended(json_incref(object), principal_plan_json(plan))));
     else
         JSON_EACH (steps, each)
-            if (cli->output->verbose || (each_at == 0 && !is_later))
+            if (cli->output->verbose)
                 cli_line(cli, is_later ? "afterwards" : "newcomer", "%s",
                          json_string_value(each));
+            else if (each_at == 0 && !is_later && plan->endpoint == nullptr)
+                cli_next(cli, "%s", json_string_value(each));
     return principal_plan_conclude(plan);
 }
 
