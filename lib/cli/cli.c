@@ -734,6 +734,19 @@ static enum tally_err run_parsed(struct cli *cli, int count, const char *const *
     return err;
 }
 
+static void omit_note(void *, const char *)
+{
+}
+
+/* Routine notes need --verbose, except in a preview, which shows every choice that the command
+ * has made. The verifier's module has no parser, so its callers get all notes. */
+static void choose_detail(struct cli *cli)
+{
+    if (text_same(setting("TALLY_VERBOSE"), "1")) cli->output->verbose = true;
+    if (cli->output->verbose || cli_any(cli, "dry-run", "draft", "describe")) return;
+    cli->context.say_routine = cli->output->reporter.say_routine = omit_note;
+}
+
 static int run_command(const struct cli_command *command, const char *name, int all_count,
                        const char *const *argv, FILE *out, FILE *err)
 {
@@ -765,8 +778,8 @@ static int run_command(const struct cli_command *command, const char *name, int 
         (status == WANTS_HELP ? cli_help_command : cli_help_brief)(command, out);
         status = 0;
     } else if (status == 0) {
-        if (text_same(setting("TALLY_VERBOSE"), "1")) output.verbose = true;
         cli_begin(&cli);
+        choose_detail(&cli);
         cli_expiry_warn(&cli);
         status = (int)run_parsed(&cli, argc, argv);
         if (status == 0 || status == OUTPUT_DONE) status = cli.program_status;

@@ -132,8 +132,6 @@ void cli_begin(struct cli *cli)
     if (cli_any(cli, "verbose")) cli->output->verbose = true;
     output_begin(cli->output);
     cli->context = cli->output->reporter;
-    /* A preview shows every choice that the command has made. */
-    if (cli_any(cli, "dry-run", "draft")) cli->context.say_routine = NULL;
     cli->context.options = cli->options;
     cli->context.options_count = cli->command->options_count;
     cli->context.directory = cli->arguments[0];

@@ -169,13 +169,6 @@ static void report_line(void *context, enum tally_err err, const char *text)
         (void)output_failf(context, err, "%s", text);
 }
 
-static void report_routine(void *context, const char *text)
-{
-    struct output *output = context;
-
-    output_routine(output, "%s", text);
-}
-
 static void report_progress(void *context, uint64_t done, uint64_t total)
 {
     struct output *output = context;
@@ -193,8 +186,6 @@ void output_begin(struct output *output)
 {
     const bool watched = output_progress(output, PROGRESS_BYTES).to != NULL;
 
-    output->reporter = (struct command_context){.say = report_line,
-                                                .say_routine = report_routine,
-                                                .progress = watched ? report_progress : NULL,
-                                                .context = output};
+    output->reporter = (struct command_context){
+        .say = report_line, .progress = watched ? report_progress : NULL, .context = output};
 }
