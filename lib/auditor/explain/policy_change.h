@@ -18,7 +18,7 @@ struct json_t;
 struct policy_change_query {
     struct cluster cluster; /* of the event's ledger; its client is NULL without a connection */
     const char *why_unconnected; /* a clause, or NULL */
-    const char *trust_file; /* or NULL */
+    const char *trust_file;      /* or NULL */
     /* Also list the open requests that the event ends. They come from its dry run, so leave
      * this unset if the command prints the remarks of a dry run, which name them too. */
     bool with_requests;

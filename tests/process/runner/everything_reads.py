@@ -85,7 +85,9 @@ COMMANDS = [
     Read("snapshot drill", "{form}.snapshot"),
     Read("report inventory", "", "model/zoo model/customer-1 model/closed", answers=30),
     Read("report live", "", SERVING + " differs stray", answers=30),
-    Read("report approvals", "--verbose", f"{subject('expired')} {subject('doubted')} compromised_key recipe/automatic"),
+    Read(
+        "report approvals", "--verbose", f"{subject('expired')} {subject('doubted')} compromised_key recipe/automatic"
+    ),
     Read("report changes", "--verbose", ALL),
     Read("report denied", "", f"{subject('waiting')} principal/deployer"),
     Read("report derived", "--base=mini", ON_MINI),

@@ -145,11 +145,10 @@ static void fill_capitals(char *command, const char *person, char to[LINE_SIZE])
 static void follow(const char *step)
 {
     const char *next = strstr(cli_run_out, "\nNext: ");
-    const char *printed = next == nullptr ? nullptr : strstr(next, ": tally ");
+    const char *colon = next == nullptr ? nullptr : strstr(next, ": tally ");
+    const char *printed = colon == nullptr ? "" : colon + strlen(": tally ");
     char command[LINE_SIZE], line[LINE_SIZE];
 
-    ck_assert_msg(printed != nullptr, "'%s' is not suggested:\n%s", step, cli_run_out);
-    printed += strlen(": tally ");
     ck_assert_msg(text_begins(printed, step), "'%s' is not suggested:\n%s", step, cli_run_out);
     (void)snprintf(command, sizeof command, "%.*s", (int)strcspn(printed, "\n"), printed);
     for (size_t i = 0; i < COUNT(people); i++) {

@@ -315,7 +315,7 @@ static bool advise_all(const struct line *line, struct cluster cluster, const ch
     const char *subjects[COUNT(named_kinds) + 2] = {whole};
     bool advised = false;
 
-    if (whole != text || strchr(text, '/') == strrchr(text, '/'))
+    if (whole == nullptr || strchr(text, '/') == strrchr(text, '/'))
         subjects[1] = read_as(region, SUBJECT_VERSION, text);
     for (size_t i = 0; whole == nullptr && i < COUNT(named_kinds); i++)
         subjects[2 + i] = read_as(region, named_kinds[i], text);

@@ -156,7 +156,7 @@ static enum tally_err judge_one(struct reading *reading)
         reading->failure =
             cluster_calls->effects(reading->client, event->bytes.data, event->bytes.size,
                                    &preview.result, &reading->why);
-    const bool is_judged = reading->failure == TALLY_OK;
+    const bool is_judged = reading->failure == TALLY_OK && preview.result != NULL;
 
     out_put(reading->result, "warnings",
             submit_warn(cli->output, reading->client, event, cli_text(cli, "documents"),

@@ -89,7 +89,7 @@ static const struct cli_option options[] = {CLI_CLUSTER, CLI_CLIENT};
     const struct cli_command command_##word##_list = {                                         \
         .name = #word " list",                                                                 \
         CLI_OPTIONS(options),                                                                  \
-        .summary = summary_,                                                                   \
+        .summary = (summary_),                                                                 \
         .description = description_ "\n\nThe output is an unverified response from one node. " \
                                     "'tally show " #word "/NAME' shows one item with its "     \
                                     "latest records.",                                         \
