@@ -13,7 +13,8 @@ def test_a_certificate_decides_what_a_ledger_object_may_do(tmp_path, monkeypatch
     good(Path(SOURCE, "cluster/sample-adapter"), tmp_path / "adapter")
     with Cluster(nodes=1) as node:
         authority = f"--authority={node.path('readers')}"
-        rules = good("tally", "reader", "init", authority, "--verbose").out.rpartition("needs:\n")[2]
+        said = good("tally", "reader", "init", authority, "--verbose").out
+        rules = said.rpartition("needs:\n")[2]
         full, gate = tmp_path / "full.pem", tmp_path / "gate.pem"
         for file in (full, gate):
             good(

@@ -513,7 +513,7 @@ START_TEST(the_register_names_the_recipe_and_its_approvers)
         .start = _i == 0 ? NULL : "ci: " START INPUTS " --authors=everyone"});
     team_do("ci", PROMOTE);
     cli_fleet_export();
-    ck_assert_int_eq(cli_run("report approvals --from-log=log --trust=trust"), 0);
+    ck_assert_int_eq(cli_run("report approvals --from-log=log --trust=trust --verbose"), 0);
     cli_must_print(_i == 0 ? "separation    not known\n" : "separation    yes\n");
     cli_must_print("authors       principal/ann principal/ci");
     cli_must_print("requesters    principal/ann\n");
